@@ -136,7 +136,7 @@ def newest_order() -> dict[str, str]:
 def place() -> dict[str, str]:
     """Orders a basket once, however often and from whichever tab it is sent."""
     checkout = Checkout.model_validate(request.json)
-    # An order that is newer than the basket is the answer, also after its key has expired.
+    # An order that is newer than the basket is the answer.
     newest = newest_reference()
     if newest and newest != checkout.after:
         return {"reference": newest}
@@ -239,11 +239,12 @@ def webhook() -> str:
     order_id, reference = event["data"]["orderId"], event["data"].get("reference", "")
     if event["type"] != "tercet.events.v1.OrderConfirmed" or not reference.startswith("WEB-"):
         return "not for this shop"
-    claim = claim_order.sync(order_id, client=client)
+    packer = models.ClaimOrderRequest(packer="storefront")
+    claim = claim_order.sync(order_id, client=client, body=packer)
     if isinstance(claim, models.ErrorResponse) and claim.error.code == 400:
         if claim.error.reason == "PAYMENT_WITHDRAWN":
             return "money is withdrawn: the order stays in the waiting list for your staff"
-        return "the customer was first"
+        return "the customer or another packer was first"
     ok(claim)
     parcel = models.ReportShipmentRequest(tracking_number=f"PARCEL-{reference}")
     ok(report_shipment.sync(order_id, client=client, body=parcel))

@@ -34,6 +34,7 @@ pub const METHODS: &[(&str, &[&str])] = &[
 
     ("tercet.order.v1.WebhookService/ListFailedDeliveries", &[OPERATOR]),
     ("tercet.order.v1.WebhookService/ResendDeliveries", &[OPERATOR]),
+    ("tercet.order.v1.WebhookService/DiscardDeliveries", &[OPERATOR]),
 
     ("tercet.catalogue.v1.CatalogueService/GetProduct", STAFF),
     ("tercet.catalogue.v1.CatalogueService/ListCatalogue", STAFF),

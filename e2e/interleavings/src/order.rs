@@ -27,7 +27,7 @@ const PLACING: Uuid = Uuid::from_u128(1);
 const CANCELLING: Uuid = Uuid::from_u128(2);
 const CUSTOMER: Party = Party::Customer {
     age: std::time::Duration::ZERO,
-    hours_max: None,
+    hours_max: 1,
 };
 
 pub(crate) fn steps(steps: &mut Steps<'_>) {
@@ -51,8 +51,8 @@ pub(crate) fn steps(steps: &mut Steps<'_>) {
         ..Report::default()
     };
     for (text, changes) in [
-        ("the warehouse claims the order", order.claim(false)),
-        ("the warehouse gives its claim up", Ok(order.release())),
+        ("the warehouse claims the order", order.claim("", false)),
+        ("the warehouse gives its claim up", order.release(Some(""))),
         ("the warehouse ships the unit", order.report(&parcel)),
     ] {
         if let Some(changes) = changes.ok().filter(|it| !it.is_empty()) {

@@ -2,6 +2,7 @@
 
 use futures::{StreamExt as _, future::join_all, stream};
 use tercet_contracts::order::v1::Order;
+use tercet_harness::stack::Part;
 use tercet_order_model::Service;
 use tercet_testbed::eventually;
 
@@ -77,6 +78,36 @@ fn exactly_one_of_claim_and_cancel_wins() {
         );
         print_line(&format!("the cancel won {cancels} of {ROUNDS} rounds"));
         fixture.close().await;
+    });
+}
+
+#[test]
+fn cancel_does_not_restock_a_closed_return_again() {
+    fixture::run(async {
+        let mut fixture = Fixture::start("closed-return", |options| options).await;
+        let order = buy(&fixture, "CLOSED", VISA).await;
+        fixture.stack.kill9(Part::Inventory).await.unwrap();
+        let taken = fixture.begin_return("one", &units_back(&order, 1)).await;
+        let close = format!(
+            "saga close {} --as done --reason restocked",
+            taken.unwrap().return_id
+        );
+        eventually("the return is closed", SOON, async || {
+            let stuck = "UPDATE sagas SET stuck_reason = 'TIME_IS_UP' WHERE status = 'RUNNING' AND step = 'restock-lines'";
+            sqlx::query(stuck).execute(&fixture.pools.order).await.unwrap();
+            (run(&fixture, &close).await.0 == 0).then_some(())
+        })
+        .await;
+        fixture.stack.restart(Part::Inventory).await.unwrap();
+        fixture.api.adjust("CLOSED", 1).await;
+
+        assert_eq!(fixture.cancel_sale(&order).await.unwrap_err(), "SAGA_STATE");
+        fixture
+            .take_back("rest", units_back(&order, 2))
+            .await
+            .unwrap();
+        assert_eq!(back(&fixture, &order).await, (3 * PRICE_MINOR, 3));
+        fixture.remove().await;
     });
 }
 

@@ -122,6 +122,7 @@ const WITH_SYSTEM: &[(&str, usize)] = &[
     ("order return {order} E2E-CLI=99", 4),
     ("webhook list", 0),
     ("webhook resend nobody --reason mended", 4),
+    ("webhook discard nobody --reason gone", 4),
     ("order cancel {order} --watch", 0),
     ("order cancel {unknown}", 3),
     ("inbox list", 0),

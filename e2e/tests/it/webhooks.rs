@@ -7,6 +7,7 @@ use tercet_harness::stack::Part;
 use tercet_testbed::eventually;
 
 use crate::{
+    archive::scene::archive,
     connect::files::Files,
     fixture::{
         self, Fixture, SOON,
@@ -152,7 +153,7 @@ fn cancel_does_not_overtake_a_confirmation_that_is_retried() {
 }
 
 #[test]
-fn redriven_dead_letter_reaches_its_endpoint() {
+fn dead_letter_of_any_age_reaches_its_endpoint() {
     fixture::run(async {
         let shop = Receiver::start(|_| Some(200)).await;
         let fixture = Fixture::start("webhook-redrive", |it| shop.add_to(it)).await;
@@ -160,13 +161,14 @@ fn redriven_dead_letter_reaches_its_endpoint() {
         let delivered = shop.has_all(&fixture, "").await;
         // A valid event gets there if the process crashes again and again while it is in progress.
         let letter = sqlx::query_scalar(
-            "INSERT INTO dead_letters (consumer, topic, partition, kafka_offset, payload, headers, error)
-             SELECT 'webhooks', topic, 0, 0, convert_to(payload::text, 'UTF8'),
+            "INSERT INTO dead_letters (consumer, topic, partition, kafka_offset, message_id, parked_at, payload, headers, error)
+             SELECT 'webhooks', topic, 0, 0, event_id, now() - interval '100 days', convert_to(payload::text, 'UTF8'),
                     jsonb_build_object('ce_id', gen_random_uuid(), 'ce_type', event_type, 'ce_time', created_at,
                                        'ce_subject', aggregate_id, 'ce_aggregateversion', '2'), 'crashed'
                FROM outbox_events WHERE aggregate_version = 2 RETURNING id",
         );
         let id: i64 = letter.fetch_one(&fixture.pools.order).await.unwrap();
+        archive(&fixture, "--yes").await.unwrap();
         let (exit, output) = run(&fixture, &format!("inbox redrive {id} --reason restarted")).await;
         assert_eq!(exit, 0, "{output}");
         eventually("the event has arrived", SOON, async || {
@@ -310,6 +312,83 @@ fn renamed_endpoint_loses_neither_queued_nor_unread_events() {
         assert_eq!(moved["count"], 2);
         assert_eq!(shop.has_all(&fixture, "").await, 4);
         metric_shows_undelivered(&fixture, false).await;
+        fixture.close().await;
+    });
+}
+
+async fn restart_with(fixture: &mut Fixture, part: Part, variables: &[(String, String)]) {
+    for (name, value) in variables {
+        fixture.stack.set_variable(part, name, Some(value)).unwrap();
+    }
+    fixture.stack.terminate(part).await.unwrap();
+    fixture.stack.restart(part).await.unwrap();
+}
+
+/// The old instance reads all events here, and is even restarted with its old settings.
+#[test]
+fn new_endpoint_misses_no_event_during_its_rollout() {
+    const NEW: Part = Part::Order(1);
+    fixture::run(async {
+        let (shop, depot) = tokio::join!(
+            Receiver::start(|_| Some(200)),
+            Receiver::start(|_| Some(200))
+        );
+        let mut fixture = Fixture::start("webhook-rollout", |options| {
+            let events = "ORDER_WEBHOOK_SHOP_EVENTS";
+            let options = shop.add_to(options.with_order_instances(2));
+            options.with_variable(ORDER, events, "OrderConfirmed")
+        })
+        .await;
+        let names = ("ORDER_WEBHOOKS".to_owned(), "shop,depot".to_owned());
+        let both = [
+            &shop.variables("SHOP")[..],
+            &depot.variables("DEPOT"),
+            &[names],
+        ]
+        .concat();
+        restart_with(&mut fixture, NEW, &both).await;
+        fixture.stack.terminate(NEW).await.unwrap();
+        restart_with(&mut fixture, ORDER, &[]).await;
+        place(&fixture, 3).await;
+        assert_eq!(shop.has_all(&fixture, "OrderConfirmed").await, 3);
+
+        fixture.stack.restart(NEW).await.unwrap();
+        assert_eq!(depot.has_all(&fixture, "").await, 6);
+        fixture.close().await;
+    });
+}
+
+#[test]
+fn undelivered_events_and_their_alarm_stay_until_discarded() {
+    fixture::run(async {
+        let shop = Receiver::start(|_| Some(500)).await;
+        let mut fixture = Fixture::start("webhook-discard", |options| shop.add_to(options)).await;
+        place(&fixture, 1).await;
+        holds(&fixture, "SELECT count(*) = 2 FROM webhook_deliveries").await;
+        let discard = "webhook discard shop --reason unwanted";
+        assert_eq!(run(&fixture, discard).await.1["count"], 0);
+        let age = "UPDATE webhook_deliveries SET queued_at = now() - interval '500 days'";
+        execute(&fixture, age).await;
+        let have_ended = "SELECT count(next_attempt_at) = 0 FROM webhook_deliveries";
+        holds(&fixture, have_ended).await;
+        restart_with(&mut fixture, ORDER, &[]).await;
+        metric_shows_undelivered(&fixture, true).await;
+        doctor_reports(&fixture, "over an hour").await;
+        assert_eq!(run(&fixture, discard).await.1["count"], 2);
+
+        // Settings that lack the endpoint may be a mistake.
+        let none = [("ORDER_WEBHOOKS".to_owned(), String::new())];
+        restart_with(&mut fixture, ORDER, &none).await;
+        place(&fixture, 1).await;
+        holds(&fixture, "SELECT count(*) = 2 FROM webhook_deliveries").await;
+        doctor_reports(&fixture, "webhook discard shop").await;
+        assert_eq!(run(&fixture, discard).await.1["count"], 2);
+        place(&fixture, 1).await;
+        let are_read = "SELECT count(*) = 6 FROM inbox_messages WHERE consumer = 'webhooks'";
+        holds(&fixture, are_read).await;
+        assert_eq!(run(&fixture, discard).await.1["count"], 0);
+        let are_logged = "SELECT count(*) = 2 FROM audit_entries WHERE action = 'DISCARD_WEBHOOKS'";
+        holds(&fixture, are_logged).await;
         fixture.close().await;
     });
 }

@@ -20,6 +20,9 @@ use crate::{Error, Key, RequestHash};
 /// `SQLSTATE` of an exceeded `lock_timeout`.
 const LOCK_NOT_AVAILABLE: &str = "55P03";
 
+/// The `ttl` of a key that never expires. Delete such a key together with what its call has created.
+pub const FOREVER: Duration = Duration::MAX;
+
 /// An idempotency key with its scope, and the hash of the request that it was sent with.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Claim {
@@ -47,7 +50,8 @@ pub enum Begin {
 }
 
 /// Claims the key in the caller's transaction, which must be READ COMMITTED. An expired key is claimed
-/// again, as if it were new. This one expires after `ttl`.
+/// again, as if it were new. This one expires after `ttl`, and a repeat then does the work again. So pass [`FOREVER`]
+/// unless that does no harm.
 ///
 /// The insert waits for another transaction that has claimed the same key, at most for the session's
 /// `lock_timeout`, and then returns [`Begin::InFlight`]. A statement that waited cannot see what the other
@@ -81,7 +85,7 @@ pub(crate) async fn claim_all(
     // In the order of the keys, so that two batches never wait for each other.
     let claimed = sqlx::query_as(
         "INSERT INTO idempotency_keys AS k (tenant, method, key, request_hash, expires_at)
-         SELECT tenant, method, key, request_hash, now() + make_interval(secs => $5)
+         SELECT tenant, method, key, request_hash, coalesce(now() + make_interval(secs => $5), 'infinity')
            FROM unnest($1::text[], $2::text[], $3::text[], $4::bytea[])
                 AS claim (tenant, method, key, request_hash)
           ORDER BY tenant, method, key
@@ -95,7 +99,7 @@ pub(crate) async fn claim_all(
     .bind(columns.method)
     .bind(columns.key)
     .bind(columns.request_hash)
-    .bind(ttl.as_secs_f64())
+    .bind((ttl != FOREVER).then_some(ttl.as_secs_f64()))
     .fetch_all(&mut *conn)
     .await;
     let claimed: Vec<(String, String, String, OffsetDateTime)> = match claimed {

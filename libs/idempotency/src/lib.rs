@@ -11,7 +11,7 @@ mod purge;
 mod single_flight;
 
 pub use calls::{Calls, StoredResponse};
-pub use claim::{Begin, Claim, begin, begin_all, complete, complete_all, release_all};
+pub use claim::{Begin, Claim, FOREVER, begin, begin_all, complete, complete_all, release_all};
 pub use error::Error;
 pub use fingerprint::{Fingerprint, RequestHash};
 pub use key::{Key, KeyError};

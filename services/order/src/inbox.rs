@@ -153,7 +153,7 @@ pub(crate) fn start(
         inbox_name: crate::layers::store::back_office::webhooks::CONSUMER,
         // The other connections are for orders.
         concurrency_max: 2,
-        is_read: !webhooks.names().is_empty(),
+        is_read: webhooks.has_subscribers,
         // The deliveries that were queued after the backup are lost, also those that no endpoint has got.
         rewinds: true,
     };

@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::builder::BoolishValueParser;
 use tercet_connect::{Invalid, Variables};
 use tercet_order_model::{
-    CANCEL_HOURS_VARIABLE, RESTRICT_CUSTOMERS_VARIABLE, Service,
+    CANCEL_HOURS_DEFAULT, CANCEL_HOURS_VARIABLE, RESTRICT_CUSTOMERS_VARIABLE, Service,
     saga::{
         budgets,
         steps::{CHARGE_PAYMENT, RESERVE_STOCK},
@@ -99,12 +99,15 @@ tercet_service_kit::service_settings! {
     #[arg(long, env = budgets::CHALLENGE.variable, default_value = "900", value_parser = number::<1, 86_400>)]
     pub challenge_seconds: Number,
 
-    /// For how many hours a customer may cancel a confirmed order. Without it, they may until it is claimed.
-    #[arg(long, env = CANCEL_HOURS_VARIABLE, value_parser = number::<0, { u32::MAX }>)]
-    pub customer_cancel_hours: Option<Number>,
+    /// For how many hours after placing it a customer may cancel a confirmed order, unless it is claimed.
+    #[arg(long, env = CANCEL_HOURS_VARIABLE, default_value = "1", value_parser = number::<0, { u32::MAX }>)]
+    pub customer_cancel_hours: Number,
 
-    /// Customers may only read, watch, authenticate and cancel; the shop places their orders. See docs/operate/access.md.
-    #[arg(long, env = RESTRICT_CUSTOMERS_VARIABLE, value_parser = BoolishValueParser::new())]
+    /// Customers may only read, watch, authenticate and cancel. With false, they can order without your shipping costs
+    /// and taxes; see docs/operate/access.md.
+    #[arg(long, env = RESTRICT_CUSTOMERS_VARIABLE, default_value_t = true,
+          action = clap::ArgAction::Set, num_args = 0..=1, default_missing_value = "true",
+          value_parser = BoolishValueParser::new())]
     pub restrict_customers: bool,
 
     /// New orders are refused while those in progress need longer than this, in milliseconds; see docs/operate/overload.md.
@@ -212,6 +215,10 @@ impl Settings {
         }
     }
 
+    pub(crate) fn cancel_hours(&self) -> u32 {
+        self.customer_cancel_hours.unwrap_or(CANCEL_HOURS_DEFAULT)
+    }
+
     pub(crate) fn watch_options(&self) -> WatchOptions {
         WatchOptions {
             streams_max: self.watchers_max.into(),
@@ -287,7 +294,7 @@ mod tests {
                 limits.wait_max,
                 limits.backlog_max,
                 challenge_seconds,
-                settings.customer_cancel_hours.flatten(),
+                settings.cancel_hours(),
             )
         };
         assert_eq!(values(&empty), values(&unset));

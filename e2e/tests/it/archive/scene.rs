@@ -13,7 +13,7 @@ use crate::fixture::{FINISHES_WITHIN, Fixture, program};
 
 pub(super) const SKU: &str = "E2E-ARCHIVE";
 
-/// They change without any order, or have a retention of their own.
+/// They change without any order, have a retention of their own, or are deleted without a line in the file.
 const NOT_COMPARED: [&str; 7] = [
     "archived_",
     "idempotency_keys",

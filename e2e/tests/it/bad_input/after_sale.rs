@@ -40,13 +40,25 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
     vec![
         about_an_order!(
             "ClaimOrder",
-            message!(pb::ClaimOrderRequest { order_id: id() })
+            message!(pb::ClaimOrderRequest {
+                order_id: id(),
+                packer: "ann".into()
+            })
         )
+        .none_of("packer", ["a\0", &long(65)], |request, bad| {
+            request.packer = bad.into()
+        })
         .done(),
         about_an_order!(
             "ReleaseClaim",
-            message!(pb::ReleaseClaimRequest { order_id: id() })
+            message!(pb::ReleaseClaimRequest {
+                order_id: id(),
+                packer: "ann".into()
+            })
         )
+        .none_of("packer", ["a\0", &long(65)], |request, bad| {
+            request.packer = bad.into()
+        })
         .done(),
         about_an_order!("ReportShipment", parcel)
             .none_of("tracking_number", ["a\0", &long(65)], |it, bad| {
@@ -173,6 +185,10 @@ pub(super) fn webhook_tables(known: &KnownData) -> Vec<MethodTable> {
         actor: "ann".into(),
         reason: "mended".into()
     });
+    let discard = message!(pb::DiscardDeliveriesRequest {
+        actor: "ann".into(),
+        reason: "not needed".into()
+    });
     vec![
         Table::new(
             "tercet.order.v1.WebhookService/ListFailedDeliveries",
@@ -190,6 +206,11 @@ pub(super) fn webhook_tables(known: &KnownData) -> Vec<MethodTable> {
             })
             .bad("no name", ["endpoint", "from_endpoint"], |request| {
                 request.from_endpoint = "a\0b".into();
+            })
+            .done(),
+        Table::new("tercet.order.v1.WebhookService/DiscardDeliveries", discard)
+            .none_of("endpoint", ["", "nobody", "a\0b"], |request, bad| {
+                request.endpoint = bad.into()
             })
             .done(),
     ]

@@ -263,7 +263,10 @@ pub(super) async fn start(name: &str) -> (Fixture, Files, Issuer) {
     let keys = files.write("jwks", &issuer.jwks());
     let token = files.write("token", &issuer.token("order-service", "service"));
     let fixture = Fixture::start(name, |options| {
-        let options = options.with_variable(ORDER, "TERCET_TOKEN_FILE", &token);
+        // These tests let customers place their own orders.
+        let options = options
+            .with_variable(ORDER, "ORDER_RESTRICT_CUSTOMERS", "false")
+            .with_variable(ORDER, "TERCET_TOKEN_FILE", &token);
         fixture::participants_then_order()
             .into_iter()
             .fold(options, |options, part| {

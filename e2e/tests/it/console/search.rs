@@ -53,8 +53,11 @@ fn idempotency_key_of_any_caller_is_found_by_operators_only() {
     fixture::run(async {
         let (files, issuer) = (Files::new(), Issuer::es256());
         let keys = files.write("jwks", &issuer.jwks());
-        let with_tokens =
-            |options: StackOptions| options.with_variable(Part::Order(0), "AUTH_JWKS_FILE", &keys);
+        let with_tokens = |options: StackOptions| {
+            options
+                .with_variable(Part::Order(0), "AUTH_JWKS_FILE", &keys)
+                .with_variable(Part::Order(0), "ORDER_RESTRICT_CUSTOMERS", "false")
+        };
         let fixture = Fixture::start("search-keys", with_tokens).await;
         let console = Console::start(&fixture, &[]).await;
         let operator = issuer.token("ann", "operator");

@@ -17,10 +17,10 @@ pub(super) fn in_sources() -> BTreeSet<String> {
 
 fn names() -> Vec<String> {
     let sources = sources();
-    // The three services do not use the SDK's own transactions.
-    let sources = sources
-        .iter()
-        .filter(|(file, _)| !file.contains("libs/sdk/"));
+    // The three services do not use the SDK's own transactions, and none of their keys expires.
+    let sources = sources.iter().filter(|(file, _)| {
+        !file.contains("libs/sdk/") && !file.ends_with("idempotency/src/purge.rs")
+    });
     sources.flat_map(|(_, it)| names_in(it)).collect()
 }
 

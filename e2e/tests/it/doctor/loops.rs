@@ -59,7 +59,6 @@ cases! {
     ]
     order_loops_are_named_until_repaired: [
         (Order, "shipping", Everything, &["waiting-orders"]),
-        (Order, "idempotency_keys", Deletes, &["key-purge"]),
     ]
     history_and_bulk_loops_are_named_until_repaired: [
         (Order, "order_history", Everything, &["history-upkeep"]),
@@ -70,7 +69,7 @@ cases! {
     webhook_loops_are_named_until_repaired: [
         (Order, "outbox_events", Everything, &["webhook-events"]),
         (Order, "webhook_deliveries", EverythingWithOrder, &["webhook-delivery", "inbox-message"]),
-        (Order, "webhook_deliveries", Deletes, &["webhook-upkeep"]),
+        (Order, "webhook_check", Deletes, &["webhook-upkeep"]),
     ]
     payment_loops_are_named_until_repaired: [
         (Payment, "processor_event_cursor", Everything, &["processor-poll", "challenge-poll"]),

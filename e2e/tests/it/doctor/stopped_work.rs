@@ -168,6 +168,12 @@ fn missed_webhook_is_named_until_it_is_republished() {
             .empty_topic(&Service::Order.topic(&fixture.stack.options().name))
             .await;
         run(&fixture, Service::Order, "DROP FUNCTION stall CASCADE").await;
+        let age = "UPDATE outbox_events SET created_at = created_at - interval '100 days';
+                   UPDATE webhook_endpoints SET since = since - interval '100 days';
+                   UPDATE webhook_check SET since = since - interval '100 days'";
+        run(&fixture, Service::Order, age).await;
+        let purge = tercet_outbox::purge(&fixture.pools.order, std::time::Duration::ZERO);
+        assert_eq!(purge.await.unwrap(), 0);
         fixture.stack.restart(ORDER).await.unwrap();
 
         let remedy = eventually("the remedy is named", 3 * SOON, async || {

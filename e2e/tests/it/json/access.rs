@@ -6,13 +6,14 @@ use reqwest::{Certificate, Client, Identity};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::{Answer, Api, basket, restart, send, start};
+use super::{Answer, Api, answered, basket, restart, send, start};
 use crate::{
     connect::{
         files::Files,
         tokens::{Issuer, claims},
     },
     fixture::{self, FINISHES_WITHIN, Fixture, canaries::CUSTOMER},
+    recover::scene::books,
 };
 
 /// The statuses without a token, for an unknown role, another customer, the order's customer, a service, an operator
@@ -49,7 +50,7 @@ const NO_TOKEN: usize = 0;
 const OTHER_CUSTOMER: usize = 2;
 const OWNER: usize = 3;
 
-/// The routes that `ORDER_RESTRICT_CUSTOMERS` takes from customers.
+/// Customers get these routes only with `ORDER_RESTRICT_CUSTOMERS=false`.
 const ONLY_FOR_THE_SHOP: [(&str, &str); 2] = [
     ("POST", "/v1/orders"),
     ("POST", "/v1/orders/{order_id}:return"),
@@ -64,7 +65,7 @@ fn every_route_checks_role_owner_and_certificate() {
             "json-access",
             &[
                 ("AUTH_JWKS_FILE", &keys),
-                ("ORDER_CUSTOMER_CANCEL_HOURS", "0"),
+                ("ORDER_RESTRICT_CUSTOMERS", "false"),
             ],
         )
         .await;
@@ -105,6 +106,7 @@ fn every_route_checks_role_owner_and_certificate() {
             placed["order"]["orderId"].as_str().unwrap()
         );
         assert!(!warehouse.read(&path).await.to_string().contains("pm_card"));
+        age_orders(&fixture, 61).await;
         only_the_shop_refunds_after_the_limit(&path, &owner, &shop).await;
         fixture.all_ended(FINISHES_WITHIN).await;
 
@@ -119,10 +121,7 @@ fn restricted_customer_only_reads_watches_authenticates_and_cancels() {
         let files = Files::new();
         let issuer = Issuer::es256();
         let keys = files.write("jwks", &issuer.jwks());
-        let variables = [
-            ("AUTH_JWKS_FILE", keys.as_str()),
-            ("ORDER_RESTRICT_CUSTOMERS", "true"),
-        ];
+        let variables = [("AUTH_JWKS_FILE", keys.as_str())];
         let (fixture, api) = start("json-restricted", &variables).await;
         let shop = Api {
             token: Some(issuer.token("shop", "service")),
@@ -130,6 +129,117 @@ fn restricted_customer_only_reads_watches_authenticates_and_cancels() {
         };
         each_pair_of_roles_gets_the_better_status(&shop, &issuer, &ONLY_FOR_THE_SHOP).await;
         fixture.all_ended(FINISHES_WITHIN).await;
+        fixture.close().await;
+    });
+}
+
+async fn age_orders(fixture: &Fixture, minutes: i32) {
+    let age = "UPDATE orders SET created_at = now() - make_interval(mins => $1)";
+    let aged = sqlx::query(age).bind(minutes).execute(&fixture.pools.order);
+    aged.await.unwrap();
+}
+
+#[test]
+fn by_default_customer_cannot_order_and_cancels_for_an_hour() {
+    fixture::run(async {
+        let (files, issuer) = (Files::new(), Issuer::es256());
+        let keys = files.write("jwks", &issuer.jwks());
+        let (fixture, api) = start("json-customer", &[("AUTH_JWKS_FILE", &keys)]).await;
+        let [owner, shop] = [(CUSTOMER, "customer"), ("shop", "service")].map(|(name, role)| Api {
+            token: Some(issuer.token(name, role)),
+            ..api.clone()
+        });
+        send(owner.place("own", &basket()))
+            .await
+            .assert_error(403, "PERMISSION_DENIED");
+        let placed = send(shop.place("shop", &basket())).await.ok();
+        let id = placed["order"]["orderId"].as_str().unwrap();
+        let refunded = async || {
+            fixture.all_ended(FINISHES_WITHIN).await;
+            let payments = books(&fixture).await.payments;
+            let refunds = payments.values().map(|account| account.refunded() > 0);
+            refunds.collect::<Vec<_>>()
+        };
+        assert_eq!(refunded().await, [false]);
+
+        let cancel = || call(&owner, "POST", "/v1/orders/{order_id}:cancel", id);
+        age_orders(&fixture, 61).await;
+        cancel().await.assert_error(400, "CANCEL_TOO_LATE");
+        assert_eq!(refunded().await, [false]);
+        age_orders(&fixture, 30).await;
+        cancel().await.ok();
+        assert_eq!(refunded().await, [true]);
+        fixture.close().await;
+    });
+}
+
+#[test]
+fn order_repeated_under_another_name_is_charged_once() {
+    fixture::run(async {
+        let (files, issuer) = (Files::new(), Issuer::es256());
+        let (mut fixture, api) = start("json-renamed", &[]).await;
+        let placed = async |api: &Api, order: &Value| {
+            let placed = answered(|| api.place("cart-7", order)).await.ok();
+            placed["order"]["orderId"].clone()
+        };
+        let first = placed(&api, &basket()).await;
+        let keys = files.write("jwks", &issuer.jwks());
+        restart(&mut fixture, &[("AUTH_JWKS_FILE", &keys)]).await;
+        let caller = |name| Api {
+            token: Some(issuer.token(name, "service")),
+            ..api.clone()
+        };
+        for name in ["shop", "shop", "id-of-shop"] {
+            assert_eq!(placed(&caller(name), &basket()).await, first);
+        }
+        let mut other = basket();
+        other["customerId"] = json!("bob");
+        assert_ne!(placed(&caller("kiosk"), &other).await, first);
+        fixture.all_ended(FINISHES_WITHIN).await;
+        assert_eq!(books(&fixture).await.payments.len(), 2);
+        fixture.close().await;
+    });
+}
+
+#[test]
+fn second_packer_is_refused_and_the_first_can_repeat() {
+    fixture::run(async {
+        let (files, issuer) = (Files::new(), Issuer::es256());
+        let keys = files.write("jwks", &issuer.jwks());
+        let (fixture, api) = start("json-packers", &[("AUTH_JWKS_FILE", &keys)]).await;
+        let caller = |name, role| Api {
+            token: Some(issuer.token(name, role)),
+            ..api.clone()
+        };
+        let placed = send(caller("shop", "service").place("k", &basket()))
+            .await
+            .ok();
+        let id = placed["order"]["orderId"].as_str().unwrap();
+        fixture.all_ended(FINISHES_WITHIN).await;
+        for (name, role, packer, action, is_accepted) in [
+            ("north", "warehouse", "", "claim", true),
+            ("south", "warehouse", "", "claim", false),
+            ("south", "warehouse", "north", "claim", false),
+            ("south", "warehouse", "", "release", false),
+            ("north", "warehouse", "", "claim", true),
+            ("north", "warehouse", "", "release", true),
+            ("south", "warehouse", "station-1", "claim", true),
+            ("south", "warehouse", "station-2", "claim", false),
+            ("north", "warehouse", "", "release", false),
+            ("south", "warehouse", "station-1", "claim", true),
+            ("ann", "operator", "", "claim", false),
+            ("ann", "operator", "", "release", true),
+            ("north", "warehouse", "", "claim", true),
+        ] {
+            let path = format!("/v1/orders/{id}:{action}");
+            let request = caller(name, role).request(http::Method::POST, &path);
+            let answer = send(request.json(&json!({ "packer": packer }))).await;
+            if is_accepted {
+                assert_eq!(answer.ok()["order"]["claimed"], action == "claim");
+            } else {
+                answer.assert_error(400, "ORDER_CLAIMED");
+            }
+        }
         fixture.close().await;
     });
 }
@@ -195,8 +305,8 @@ async fn call(caller: &Api, method: &str, path: &str, order_id: &str) -> Answer 
 async fn customers_reference_is_not_the_shops(owner: &Api, shop: &Api) {
     let mut order = basket();
     order["reference"] = json!("A-1001");
-    for caller in [owner, shop] {
-        send(caller.place("numbered", &order)).await.ok();
+    for (caller, key) in [(owner, "by-customer"), (shop, "by-shop")] {
+        send(caller.place(key, &order)).await.ok();
     }
     let found = async |caller: &Api| -> Value {
         let page = caller.read("/v1/orders?reference=A-1001").await;

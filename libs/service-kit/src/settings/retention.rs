@@ -15,16 +15,12 @@ pub struct Retention {
     pub outbox: Duration,
     /// The ids of consumed messages.
     pub inbox: Duration,
-    /// Idempotency keys with their responses.
-    pub idempotency_keys: Duration,
     /// Read models of events.
     pub history: Duration,
     /// Bulk jobs with the results of their items.
     pub bulk_jobs: Duration,
     /// The ids of the card processor's events.
     pub processor_events: Duration,
-    /// Webhooks that never arrived.
-    pub webhooks: Duration,
 }
 
 impl Retention {
@@ -32,9 +28,8 @@ impl Retention {
     pub const HELP: &str = "\
 Retention (variables only; see `tercet explain retention`):
   RETENTION_OUTBOX_DAYS [default: 7], RETENTION_INBOX_DAYS [default: 14],
-  RETENTION_IDEMPOTENCY_KEYS_DAYS [default: 1], RETENTION_HISTORY_DAYS [default: 90],
-  RETENTION_BULK_JOBS_DAYS [default: 30], RETENTION_PROCESSOR_EVENTS_DAYS [default: 30],
-  RETENTION_WEBHOOKS_DAYS [default: 30]";
+  RETENTION_HISTORY_DAYS [default: 90],
+  RETENTION_BULK_JOBS_DAYS [default: 30], RETENTION_PROCESSOR_EVENTS_DAYS [default: 30]";
 
     /// Reads the variables, and returns all problems together.
     pub fn read(variables: &Variables) -> Result<Self, Vec<String>> {
@@ -58,12 +53,9 @@ Retention (variables only; see `tercet explain retention`):
             outbox: days("OUTBOX", 7, 1),
             // Longer than a dead letter can be redriven.
             inbox: days("INBOX", 14, 7),
-            idempotency_keys: days("IDEMPOTENCY_KEYS", 1, 1),
             history: days("HISTORY", 90, 1),
             bulk_jobs: days("BULK_JOBS", 30, 1),
             processor_events: days("PROCESSOR_EVENTS", 30, 1),
-            // Longer than they are retried.
-            webhooks: days("WEBHOOKS", 30, 4),
         };
         if problems.is_empty() {
             Ok(retention)

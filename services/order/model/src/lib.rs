@@ -25,6 +25,9 @@ pub const ADMISSION_CHECK: &str = "admission";
 /// For how many hours after placing it the role `customer` may cancel a confirmed order, or drop its lines.
 pub const CANCEL_HOURS_VARIABLE: &str = "ORDER_CUSTOMER_CANCEL_HOURS";
 
+/// It is short, because Tercet cannot see that an order has left if the warehouse reports nothing.
+pub const CANCEL_HOURS_DEFAULT: u32 = 1;
+
 /// Whether the role `customer` may neither place an order nor drop its lines.
 pub const RESTRICT_CUSTOMERS_VARIABLE: &str = "ORDER_RESTRICT_CUSTOMERS";
 

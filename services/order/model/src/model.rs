@@ -36,8 +36,7 @@ pub const MODEL: Model = Model {
 /// - Of the orders with one reference, the newest comes first. The end of an id counts only if one order has it.
 /// - Trace ids are searched in the latest 100,000 sagas.
 /// - An idempotency key is found for any tenant, also without the prefix of the keys that `tercet order` makes. If
-///   several tenants have it, the oldest counts. The index begins with the tenant. Without authentication there is
-///   only one, and its key is looked up directly; the keys of the others are scanned.
+///   several tenants have it, the oldest counts.
 const FIND_ID: &str = "
     SELECT 'ORDER', id::text, 'order', id, NULL::uuid, id FROM orders WHERE id = $2
      UNION ALL SELECT 'ORDER', subject_id::text, 'saga', subject_id, id, subject_id FROM sagas WHERE id = $2
@@ -69,20 +68,17 @@ const FIND_ID: &str = "
                 WHERE $1 ~ '^[0-9a-f]{32}$' AND split_part(traceparent, '-', 2) = $1
      UNION ALL SELECT 'ORDER', id::text, 'idempotency key', id, NULL, id
                  FROM (SELECT (convert_from(response, 'UTF8')::json #>> '{order,id}')::uuid AS id
-                         FROM (SELECT response, created_at FROM idempotency_keys
-                                WHERE tenant = (SELECT max(tenant) FROM idempotency_keys)
-                                  AND method IN ('PlaceOrder', 'CancelOrder') AND key IN ($1, 'tercet-cli-' || $1)
-                                UNION ALL
-                               SELECT response, created_at FROM idempotency_keys
-                                WHERE tenant < (SELECT max(tenant) FROM idempotency_keys)
-                                  AND (key = $1 OR key = 'tercet-cli-' || $1)) AS keys
-                        WHERE response IS NOT NULL ORDER BY created_at LIMIT 1) AS oldest";
+                         FROM idempotency_keys
+                        WHERE key IN ($1, 'tercet-cli-' || $1) AND response IS NOT NULL
+                        ORDER BY created_at LIMIT 1) AS oldest";
 
 const LOGS: &[Log] = &[
     Log {
         kind: LogKind::DeadLetters,
         table: "dead_letters",
-        time: "coalesce(redriven_at, parked_at)",
+        // An event that the webhooks have not got stays, with its alert, until it is redriven.
+        time: "CASE WHEN redriven_at IS NOT NULL THEN redriven_at
+                    WHEN topic NOT LIKE '%.order.events.v1' OR message_id IS NULL THEN parked_at END",
         children: &[("dead_letter_log", "dead_letter_id = ANY($1)")],
     },
     Log {

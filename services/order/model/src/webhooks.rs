@@ -14,7 +14,7 @@ tercet_model::row! {
         pub is_detached: bool,
         /// The settings no longer name it, so nothing sends its deliveries.
         pub is_removed: bool,
-        /// The age of its first delivery, also if that is given up. `None` if all have arrived.
+        /// The age of its first delivery, also if its retries have ended. `None` if all have arrived.
         pub undelivered_seconds: Option<f64>,
     }
 }

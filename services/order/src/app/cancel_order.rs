@@ -13,12 +13,12 @@
 use sqlx::PgConnection;
 use tercet_crash_point::durable;
 use tercet_idempotency::{Claim, Fingerprint, Key};
-use tercet_saga::{Failure, Judgement};
-use tercet_saga_postgres::FollowUp;
+use tercet_saga::{Failure, Judgement, Status};
+use tercet_saga_postgres::{FollowUp, admin};
 
 use super::{App, Asker, Response, idempotent};
 use crate::layers::{
-    domain::{CancelReason, Order, OrderId, OrderState, SagaId},
+    domain::{CancelReason, Order, OrderId, OrderState, Refusal, SagaId},
     error::Error,
     saga::{self, cancel},
     store::orders,
@@ -61,7 +61,7 @@ impl App {
     ) -> Result<Response, Error> {
         let mut tx =
             sqlx::Transaction::begin(tercet_statements::acquire(&self.pool).await?, None).await?;
-        if let Some(earlier) = idempotent::claim_or_replay(&mut tx, claim, self.key_ttl).await? {
+        if let Some(earlier) = idempotent::claim_or_replay(&mut tx, claim).await? {
             return Ok(earlier);
         }
         let compensating = self.compensate(&mut tx, id, asker).await?;
@@ -124,6 +124,7 @@ impl App {
     ) -> Result<FollowUp, Error> {
         asker.check_recovered(conn, order.id).await?;
         order.check_cancel(self.party(asker, order))?;
+        check_no_closed_return(conn, order).await?;
         let saga = saga::in_current_trace(saga_id.uuid(), order.id);
         let start = self
             .engine
@@ -134,4 +135,15 @@ impl App {
         }
         Ok(started)
     }
+}
+
+/// The operator who closes a return restocks its units by hand, so the reservation still counts them as sold.
+async fn check_no_closed_return(conn: &mut PgConnection, order: &Order) -> Result<(), Error> {
+    for taken in order.after_sale.accepted_returns() {
+        let saga = admin::find(conn, taken.id).await?;
+        if saga.is_some_and(|saga| saga.status == Status::Failed.as_str()) {
+            return Err(Refusal::ClosedReturn.into());
+        }
+    }
+    Ok(())
 }

@@ -1,7 +1,5 @@
 //! What the use cases work with.
 
-use std::time::Duration;
-
 use sqlx::PgPool;
 use tercet_outbox::Wake;
 use tercet_saga_postgres::Engine;
@@ -25,10 +23,8 @@ pub(crate) struct Context {
     /// Without it, products and quotes do not show the stock.
     pub(crate) inventory: Option<Peer>,
     pub(crate) lifetimes: Lifetimes,
-    /// How long an idempotency key is kept.
-    pub(crate) key_ttl: Duration,
-    /// For how long a customer may cancel a confirmed order. `None`: until it is claimed.
-    pub(crate) cancel_hours: Option<u32>,
+    /// For how long a customer may cancel a confirmed order.
+    pub(crate) cancel_hours: u32,
     /// A customer may neither place an order nor drop its lines.
     pub(crate) restricts_customers: bool,
 }

@@ -1,11 +1,12 @@
 //! Calls with an idempotency key: the response is stored with the key and returned for every repeat.
-
-use std::time::Duration;
+//!
+//! A key never expires, because a client may repeat its call at any time. The database deletes it with its order.
 
 use serde::{Deserialize, Serialize};
 use sqlx::PgConnection;
 use tercet_idempotency::{
-    Claim, Fingerprint, Flight, Key, RequestHash, StoredResponse, are_known, begin, complete,
+    Claim, FOREVER, Fingerprint, Flight, Key, RequestHash, StoredResponse, are_known, begin,
+    complete,
 };
 use tercet_service_kit::access::Caller;
 use tercet_statements::acquire;
@@ -13,7 +14,8 @@ use tercet_statements::acquire;
 use super::App;
 use crate::layers::{domain::Order, error::Error};
 
-/// The scope of all keys if authentication is off. Otherwise each caller has its own.
+/// The scope of all keys if authentication is off. Otherwise each caller has its own. A trigger of migration 34
+/// recognises a `PlaceOrder` that is repeated in another scope.
 const TENANT: &str = "default";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,6 +25,7 @@ pub(crate) struct Response {
     pub(crate) is_replayed: bool,
 }
 
+/// The SQL function `idempotency_order_id` reads the order's id from the beginning of this JSON.
 #[derive(Serialize, Deserialize)]
 struct Stored<O> {
     order: O,
@@ -80,9 +83,8 @@ pub(super) fn new_claim(method: &str, key: Key, fingerprint: RequestHash) -> Cla
 pub(super) async fn claim_or_replay(
     conn: &mut PgConnection,
     claim: &Claim,
-    ttl: Duration,
 ) -> Result<Option<Response>, Error> {
-    begin(conn, claim, ttl).await?.into_result().transpose()
+    begin(conn, claim, FOREVER).await?.into_result().transpose()
 }
 
 /// Stores the response in the transaction that did the work.
@@ -139,7 +141,7 @@ impl App {
     /// Adds what a stored response leaves out. Its state stays the one that the first call has returned.
     async fn with_row(&self, mut response: Response) -> Result<Response, Error> {
         let row = match self.get_order(response.order.id).await {
-            // The order is archived, and its key has not expired yet.
+            // The order was archived after its key was read.
             Err(Error::OrderNotFound(_)) => return Ok(response),
             row => row?,
         };

@@ -14,7 +14,7 @@ use std::{sync::Arc, time::Duration};
 
 use tercet_batching::{Batch, Job};
 use tercet_crash_point::durable;
-use tercet_idempotency::{Calls, Fingerprint, Key, RequestHash};
+use tercet_idempotency::{Calls, FOREVER, Fingerprint, Key, RequestHash};
 use tercet_order_model::saga::{Direction, stage, steps::RESERVE_STOCK};
 use tercet_outbox::enqueue_in;
 use tercet_saga_postgres::NewSaga;
@@ -43,7 +43,7 @@ impl Placer {
         let mut tx = self.batches.begin(requests.len(), LOCK_TIMEOUT).await?;
 
         // Claim the key. A repeated request gets its stored response here, and is not fresh.
-        let mut calls = Calls::begin(&mut tx, requests, app.key_ttl).await?;
+        let mut calls = Calls::begin(&mut tx, requests, FOREVER).await?;
 
         // Price. An invalid request gets its error here, and is not fresh any more.
         let skus = calls.fresh().flat_map(Request::skus).collect();

@@ -117,11 +117,6 @@ pub struct Watch(live::watch_order::Watch);
 
 impl App {
     pub fn new(inner: Inner) -> Self {
-        Self::with_key_ttl(inner, Duration::from_hours(24))
-    }
-
-    /// Idempotency keys expire after `key_ttl`.
-    pub fn with_key_ttl(inner: Inner, key_ttl: Duration) -> Self {
         let live = live::App::new(live::Context {
             pool: inner.pool.clone(),
             engine: inner.engine.clone(),
@@ -135,9 +130,8 @@ impl App {
                 reservation_seconds: inner.hold_ttl_seconds,
                 challenge_seconds: budgets::CHALLENGE.default_seconds,
             },
-            key_ttl,
-            cancel_hours: None,
-            restricts_customers: false,
+            cancel_hours: tercet_order_model::CANCEL_HOURS_DEFAULT,
+            restricts_customers: true,
         });
         let inner = Arc::new(inner);
         Self { inner, live }

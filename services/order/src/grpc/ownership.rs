@@ -37,7 +37,7 @@ pub(super) fn restrict(customer_id: &mut String) -> Result<(), Status> {
 pub(super) fn check_unrestricted(app: &App) -> Result<(), Status> {
     if app.restricts_customers && is_customer() {
         return Err(denied(&format!(
-            "this method needs the role service or operator, because {RESTRICT_CUSTOMERS_VARIABLE} is set"
+            "this method needs the role service or operator, unless {RESTRICT_CUSTOMERS_VARIABLE} is false"
         )));
     }
     Ok(())

@@ -228,8 +228,10 @@ impl OrderService for Orders {
         request: Request<pb::ClaimOrderRequest>,
     ) -> Result<Response<pb::ClaimOrderResponse>, Status> {
         let id = convert::order_id(&request.get_ref().order_id)?;
-        let accepts_withdrawn = request.get_ref().accept_withdrawn;
-        let claim = Shipping::Claim { accepts_withdrawn };
+        let claim = Shipping::Claim {
+            packer: after_sale::packer(request.metadata(), &request.get_ref().packer)?,
+            accepts_withdrawn: request.get_ref().accept_withdrawn,
+        };
         let response = self.ship(&request, id, claim).await?;
         Ok(response.map(|order| message!(pb::ClaimOrderResponse { order })))
     }
@@ -239,7 +241,10 @@ impl OrderService for Orders {
         request: Request<pb::ReleaseClaimRequest>,
     ) -> Result<Response<pb::ReleaseClaimResponse>, Status> {
         let id = convert::order_id(&request.get_ref().order_id)?;
-        let response = self.ship(&request, id, Shipping::Release).await?;
+        let packer = after_sale::packer(request.metadata(), &request.get_ref().packer)?;
+        let response = self
+            .ship(&request, id, Shipping::Release { packer })
+            .await?;
         Ok(response.map(|order| message!(pb::ReleaseClaimResponse { order })))
     }
 
@@ -247,7 +252,7 @@ impl OrderService for Orders {
         &self,
         request: Request<pb::ReportShipmentRequest>,
     ) -> Result<Response<pb::ReportShipmentResponse>, Status> {
-        let (id, report) = after_sale::report(request.get_ref())?;
+        let (id, report) = after_sale::report(&request)?;
         let response = self.ship(&request, id, Shipping::Report(report)).await?;
         Ok(response.map(|order| message!(pb::ReportShipmentResponse { order })))
     }

@@ -38,6 +38,7 @@ const NOT_ENOUGH_LEFT: Reason = Reason::new("NOT_ENOUGH_LEFT");
 const TRACKING_NUMBER_REUSED: Reason = Reason::new("TRACKING_NUMBER_REUSED");
 const ORDER_REPLACED: Reason = Reason::new("ORDER_REPLACED");
 const PAYMENT_WITHDRAWN: Reason = Reason::new("PAYMENT_WITHDRAWN");
+const SAGA_STATE: Reason = Reason::new("SAGA_STATE");
 const RECOVERY_PENDING: Reason = Reason::new("RECOVERY_PENDING");
 
 /// The reasons whose HTTP status is not that of their code.
@@ -149,6 +150,8 @@ fn after_sale(refusal: &Refusal) -> Problem {
     match refusal {
         Refusal::NotConfirmed(state) => refused(ORDER_NOT_CONFIRMED).with("state", state.as_str()),
         Refusal::Claimed => refused(ORDER_CLAIMED),
+        Refusal::OtherPacker(packer) => refused(ORDER_CLAIMED).with("packer", packer),
+        Refusal::ClosedReturn => refused(SAGA_STATE),
         Refusal::Replaced => refused(ORDER_REPLACED),
         Refusal::Discounted | Refusal::IsReplacement => {
             of(Code::PermissionDenied, PERMISSION_DENIED)

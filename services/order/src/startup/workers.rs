@@ -1,14 +1,13 @@
 //! Starts the tasks that run beside the calls.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::collections::BTreeMap;
 
 use sqlx::PgPool;
 use tercet_connect::{Variables, grpc::Credentials};
 use tercet_model::installation::Installation;
 use tercet_order_model::{ADMISSION_CHECK, Service, pause::PAUSED};
 use tercet_saga_postgres::{Engine, EngineOptions, Overloaded};
-use tercet_service_kit::{client::Peer, startup::Startup, work::repeat};
-use tokio_util::sync::CancellationToken;
+use tercet_service_kit::{client::Peer, startup::Startup};
 
 use super::error::StartError;
 use crate::layers::{
@@ -21,8 +20,6 @@ use crate::layers::{
     saga::{self, Services},
     settings::Settings,
 };
-
-const PURGE_EVERY: Duration = Duration::from_mins(10);
 
 /// Each participant has its own channels, circuit breaker and entry in `/readyz`.
 pub(crate) fn peers(
@@ -106,27 +103,24 @@ pub(super) async fn start_webhooks(
     pool: &PgPool,
     startup: &mut Startup,
 ) -> Result<Option<Webhooks>, StartError> {
-    let webhooks = Webhooks::new(pool.clone(), settings.webhook_endpoints()?);
-    let intake = startup.shutdown.intake();
-    let upkeep = webhooks
-        .clone()
-        .run_upkeep(startup.retention.webhooks, intake.clone());
-    startup.tasks.intake("webhook-upkeep", upkeep);
-    if webhooks.names().is_empty() {
-        return Ok(Some(webhooks));
-    }
-    let register = startup.retry(|| webhooks.register(), Error::is_transient);
-    if register.await.map_err(StartError::Webhooks)?.is_none() {
+    let endpoints = settings.webhook_endpoints()?;
+    let register = startup.retry(|| Webhooks::register(pool, &endpoints), Error::is_transient);
+    let Some(webhooks) = register.await.map_err(StartError::Webhooks)? else {
         return Ok(None);
+    };
+    let intake = startup.shutdown.intake();
+    let upkeep = webhooks.clone().run_upkeep(intake.clone());
+    startup.tasks.intake("webhook-upkeep", upkeep);
+    if webhooks.has_subscribers {
+        let missed = webhooks
+            .clone()
+            .report_missed(startup.readiness(), intake.clone());
+        startup.tasks.intake("webhook-events", missed);
     }
-    let (keep, readiness) = (startup.retention.inbox, startup.readiness());
-    let missed = webhooks
-        .clone()
-        .report_missed(keep, readiness, intake.clone());
-    startup.tasks.intake("webhook-events", missed);
-    startup
-        .tasks
-        .intake("webhooks", webhooks.clone().deliver(intake));
+    if !endpoints.is_empty() {
+        let deliver = webhooks.clone().deliver(intake);
+        startup.tasks.intake("webhooks", deliver);
+    }
     Ok(Some(webhooks))
 }
 
@@ -154,19 +148,9 @@ pub(super) fn start_upkeep(
     let bulk_jobs = app
         .clone()
         .run_bulk_jobs(startup.retention.bulk_jobs, intake.clone());
-    let keys = purge_keys(app.pool.clone(), startup.shutdown.workers());
     startup.tasks.intake("history", history.run(intake.clone()));
     startup.tasks.intake("bulk-jobs", bulk_jobs);
     startup
         .tasks
         .intake("waiting-orders", app.clone().watch_waiting(intake));
-    startup.tasks.spawn("keys", keys);
-}
-
-/// Saves disk space only: an expired key can be used again before it is purged.
-async fn purge_keys(pool: PgPool, shutdown: CancellationToken) {
-    let purge = repeat("key-purge", PURGE_EVERY, || {
-        tercet_idempotency::purge(&pool)
-    });
-    shutdown.run_until_cancelled(purge).await;
 }

@@ -201,7 +201,7 @@ impl Instance {
         let settings = settings(participants);
         let mut startup = settings.begin(shutdown.clone()).await.unwrap();
         startup.readiness().set("database", Ok(()));
-        let webhooks = Webhooks::new(pool.clone(), Vec::new());
+        let webhooks = Webhooks::register(&pool, &[]).await.unwrap();
         let app = start_app(&settings, pool, watch, timers, &mut startup);
         let grpc = servers::all(&settings, app.clone(), webhooks, &startup).unwrap();
         let application = startup.serve(grpc).unwrap();
@@ -325,8 +325,7 @@ fn start_app(
         payment: services.peers.get(&Service::Payment).cloned(),
         inventory: services.peers.get(&Service::Inventory).cloned(),
         lifetimes: settings.lifetimes(),
-        key_ttl: startup.retention.idempotency_keys,
-        cancel_hours: settings.customer_cancel_hours.flatten(),
+        cancel_hours: settings.cancel_hours(),
         restricts_customers: settings.restrict_customers,
         pool,
         engine,

@@ -1,7 +1,9 @@
 //! What the settings of order-service let the role `customer` do.
 
 use tercet_connect::Variables;
-use tercet_order_model::{CANCEL_HOURS_VARIABLE, RESTRICT_CUSTOMERS_VARIABLE};
+use tercet_order_model::{
+    CANCEL_HOURS_DEFAULT, CANCEL_HOURS_VARIABLE, RESTRICT_CUSTOMERS_VARIABLE,
+};
 
 use super::{Check, Purpose};
 
@@ -15,21 +17,17 @@ pub fn customer_rights(variables: &Variables) -> [Check; 2] {
 
 fn ordering(variables: &Variables) -> String {
     let name = RESTRICT_CUSTOMERS_VARIABLE;
-    if matches!(variables.flag(name), Ok(Some(true))) {
-        format!("{name}: customers can only read, watch, authenticate and cancel")
+    if matches!(variables.flag(name), Ok(Some(false))) {
+        format!("{name} is off here: customers can order without your shipping costs and taxes")
     } else {
-        format!("{name} is not on here: customers can order without your shipping costs and taxes")
+        format!("{name}: customers can only read, watch, authenticate and cancel")
     }
 }
 
 fn cancelling(variables: &Variables) -> String {
-    let name = CANCEL_HOURS_VARIABLE;
-    match variables.get(name) {
-        Some(hours) => format!("{name}: customers can cancel for {hours} hours"),
-        None => format!(
-            "{name} is not set here: customers can cancel any order until it is claimed or shipped"
-        ),
-    }
+    let (name, default) = (CANCEL_HOURS_VARIABLE, CANCEL_HOURS_DEFAULT.to_string());
+    let hours = variables.get(name).unwrap_or(&default);
+    format!("{name}: customers can cancel for {hours} h")
 }
 
 #[cfg(test)]
@@ -39,7 +37,7 @@ mod tests {
     #[test]
     fn doctor_says_why_customers_should_be_restricted() {
         for (value, words) in [
-            ("", "without your shipping"),
+            ("", "can only read"),
             ("false", "without your shipping"),
             ("true", "can only read"),
         ] {

@@ -17,7 +17,7 @@ pub fn webhook_problem(endpoint: &EndpointState) -> Option<Check> {
     if endpoint.is_removed {
         let found = "it has undelivered events, but ORDER_WEBHOOKS no longer names it";
         let remedy = format!(
-            "if ENDPOINT is the same receiver under a new name, run tercet webhook resend ENDPOINT --from {name} --reason WHY; otherwise see tercet explain WebhooksUndelivered"
+            "if ENDPOINT is the same receiver under a new name, run tercet webhook resend ENDPOINT --from {name} --reason WHY; if nobody needs its events, tercet webhook discard {name} --reason WHY"
         );
         return endpoint.undelivered_seconds.map(|_| problem(found, remedy));
     }

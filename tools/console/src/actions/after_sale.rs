@@ -58,7 +58,7 @@ pub(super) async fn release<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure>
         remote.request(message!(pb::ReleaseClaimRequest { order_id })),
     );
     let call = async move { send!(remote, order_service.release_claim, request).await };
-    let effect = "What is not shipped waits for the warehouse again, and the customer can drop it.";
+    let effect = "What is not shipped waits for the warehouse again, and any packer can claim it.";
     let command = Command::new("order release").argument(form.id);
     let order = orders::fetch(form.visit, form.id).await?;
     Ok(Plan {

@@ -41,7 +41,7 @@ pub enum AfterSale {
         #[command(flatten)]
         limit: Limit,
     },
-    /// Take a confirmed order for packing, so that it cannot be cancelled
+    /// Take a confirmed order for packing, so that it cannot be cancelled, nor claimed by another --actor
     Claim {
         #[command(flatten)]
         target: Target,
@@ -191,7 +191,8 @@ impl AfterSale {
             } => {
                 let message = message!(pb::ClaimOrderRequest {
                     order_id: target.order_id.clone(),
-                    accept_withdrawn
+                    accept_withdrawn,
+                    packer: target.actor.clone()
                 });
                 let request = target.signed(remote.request(message));
                 send!(remote, order_service.claim_order, request)
@@ -205,10 +206,12 @@ impl AfterSale {
                     .await?
                     .order
             }
-            Self::Release(it) => {
-                let order_id = it.order_id.clone();
-                let request =
-                    it.signed(remote.request(message!(pb::ReleaseClaimRequest { order_id })));
+            Self::Release(target) => {
+                let message = message!(pb::ReleaseClaimRequest {
+                    order_id: target.order_id.clone(),
+                    packer: target.actor.clone()
+                });
+                let request = target.signed(remote.request(message));
                 send!(remote, order_service.release_claim, request)
                     .await?
                     .order

@@ -1,4 +1,4 @@
-//! `tercet webhook`: list, resend.
+//! `tercet webhook`: list, resend, discard.
 
 use clap::Subcommand;
 use tercet_client::{
@@ -30,6 +30,14 @@ pub enum Webhook {
         /// Send the deliveries of this renamed or removed endpoint
         #[arg(long, value_name = "FORMER_ENDPOINT")]
         from: Option<String>,
+    },
+    /// Delete for good an endpoint's deliveries whose retries have ended; of a removed endpoint all, and queue no more
+    #[non_exhaustive]
+    Discard {
+        /// Its name in the list
+        endpoint: String,
+        #[command(flatten)]
+        action: OperatorAction,
     },
 }
 
@@ -71,6 +79,18 @@ impl Webhook {
                     .count;
                 screen.one(&serde_json::json!({ "count": count }), |_, _| {
                     format!("deliveries that are sent again: {count}")
+                });
+            }
+            Self::Discard { endpoint, action } => {
+                let request = message!(pb::DiscardDeliveriesRequest {
+                    endpoint,
+                    actor: action.actor,
+                    reason: action.reason
+                });
+                let answer = call!(remote, webhooks.discard_deliveries, request).await?;
+                let count = answer.count;
+                screen.one(&serde_json::json!({ "count": count }), |_, _| {
+                    format!("deliveries that are deleted: {count}")
                 });
             }
         }

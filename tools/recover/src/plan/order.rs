@@ -79,6 +79,7 @@ fn with_lost_changes(facts: &Facts, order: &Order) -> AfterSale {
     };
     if let Some(is_claimed) = facts.lost_value(|story| story.is_claimed) {
         merged.is_claimed = is_claimed;
+        merged.packer.clone_from(&story.after_sale.packer);
     }
     for parcel in &story.after_sale.shipments {
         merged.apply(Change::Shipment(parcel.clone()));

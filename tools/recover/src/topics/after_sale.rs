@@ -44,7 +44,10 @@ pub(super) fn change(name: &str, payload: &[u8]) -> Option<Change> {
         })))
     };
     match name {
-        pb::OrderClaimed::NAME => Some(Change::Claimed),
+        pb::OrderClaimed::NAME => {
+            let claimed: pb::OrderClaimed = serde_json::from_slice(payload).ok()?;
+            Some(Change::Claimed(claimed.packer))
+        }
         pb::OrderClaimReleased::NAME => Some(Change::Released),
         pb::OrderShipped::NAME => parcel(ShipmentState::InTransit),
         pb::OrderDelivered::NAME => parcel(ShipmentState::Delivered),

@@ -216,7 +216,7 @@ impl Story {
 
     fn apply(&mut self, record: &Record<'_>, change: Change) {
         match &change {
-            Change::Claimed => self.is_claimed = Some(told(record, true)),
+            Change::Claimed(_) => self.is_claimed = Some(told(record, true)),
             Change::Released => self.is_claimed = Some(told(record, false)),
             Change::Return(taken) if !taken.is_pending() => self.finished_saga_ids.push(taken.id),
             _ => {}

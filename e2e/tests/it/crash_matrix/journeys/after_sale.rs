@@ -64,6 +64,10 @@ pub(in crate::crash_matrix) async fn set_webhooks(fixture: &mut Fixture, is_on: 
             .set_variable(Part::Order(0), &name, is_on.then_some(&value))
             .unwrap();
     }
+    if !is_on {
+        let unsubscribe = sqlx::query("UPDATE webhook_endpoints SET event_types = '{}'");
+        unsubscribe.execute(&fixture.pools.order).await.unwrap();
+    }
 }
 
 /// The endpoint fails until an operator has the event sent again.

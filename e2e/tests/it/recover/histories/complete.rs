@@ -27,7 +27,7 @@ const EXCUSED: &[(&str, &[&str])] = &[
         "CreateProduct", "UpdateProduct", "RetireProduct", "RestoreProduct", "ImportProducts",
     ]),
     ("it changes no order, payment or stock", &[
-        "ResendDeliveries", "RebuildOrderHistory", "PlaceOrder.validate_only", "ReturnLines.validate_only",
+        "ResendDeliveries", "DiscardDeliveries", "RebuildOrderHistory", "PlaceOrder.validate_only", "ReturnLines.validate_only",
         "PlaceOrder.wait_seconds", "CheckChallenge.wait_seconds",
     ]),
     ("it moves no money and no stock, and drawn returns store the same link", &["LinkReturn"]),

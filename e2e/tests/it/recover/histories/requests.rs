@@ -49,9 +49,9 @@ pub(super) fn request(history: &History, sku: &str, operation: Op, to: Target<'_
         })),
         Op::Cancel => ("CancelOrder", json!({"orderId": order_id})),
         Op::CheckChallenge => ("CheckChallenge", json!({"orderId": order_id})),
-        Op::Claim => ("ClaimOrder", json!({"orderId": order_id})),
-        Op::ClaimAnyway => ("ClaimOrder", json!({"orderId": order_id, "acceptWithdrawn": true})),
-        Op::Release => ("ReleaseClaim", json!({"orderId": order_id})),
+        Op::Claim => ("ClaimOrder", json!({"orderId": order_id, "packer": "e2e"})),
+        Op::ClaimAnyway => ("ClaimOrder", json!({"orderId": order_id, "packer": "e2e", "acceptWithdrawn": true})),
+        Op::Release => ("ReleaseClaim", json!({"orderId": order_id, "packer": "e2e"})),
         Op::Ship { line, units, .. } => ("ReportShipment", json!({
             "orderId": order_id, "trackingNumber": parcel, "lines": lines(skus[line], units),
         })),

@@ -16,6 +16,9 @@ pub type Units = BTreeMap<String, i64>;
 #[non_exhaustive]
 pub struct AfterSale {
     pub is_claimed: bool,
+    /// Who has the claim. Empty if that is unknown.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub packer: String,
     pub shipments: Vec<Shipment>,
     pub returns: Vec<Return>,
     /// Money that has left without a return or a cancellation, as the payment has reported it. The order shows
@@ -149,7 +152,8 @@ impl Return {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Change {
-    Claimed,
+    /// By this packer.
+    Claimed(String),
     Released,
     /// With the state that was reported.
     Shipment(Shipment),
@@ -162,8 +166,8 @@ impl AfterSale {
     /// A parcel, a return or a link never goes back, so it does no harm to apply their changes again.
     pub fn apply(&mut self, change: Change) {
         match change {
-            Change::Claimed => self.is_claimed = true,
-            Change::Released => self.is_claimed = false,
+            Change::Claimed(packer) => (self.is_claimed, self.packer) = (true, packer),
+            Change::Released => (self.is_claimed, self.packer) = (false, String::new()),
             Change::Shipment(new) => self.apply_parcel(new),
             Change::Return(new) => self.apply_return(new),
             Change::Link(id, link) => {

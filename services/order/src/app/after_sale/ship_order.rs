@@ -14,8 +14,13 @@ use crate::layers::{
 
 #[derive(Clone, Debug)]
 pub(crate) enum Shipping {
-    Claim { accepts_withdrawn: bool },
-    Release,
+    Claim {
+        packer: String,
+        accepts_withdrawn: bool,
+    },
+    Release {
+        packer: String,
+    },
     Report(Report),
     Link(LinkRequest),
 }
@@ -41,10 +46,14 @@ impl App {
         let mut order = orders::lock(&mut tx, id).await?;
         let withdrawn = order.after_sale.unaccounted_minor();
         let (action, changes) = match request {
-            Shipping::Claim { accepts_withdrawn } => {
-                ("CLAIM_ORDER", order.claim(*accepts_withdrawn)?)
+            Shipping::Claim {
+                packer,
+                accepts_withdrawn,
+            } => ("CLAIM_ORDER", order.claim(packer, *accepts_withdrawn)?),
+            Shipping::Release { packer } => {
+                let packer = (!asker.is_operator()).then_some(packer.as_str());
+                ("RELEASE_CLAIM", order.release(packer)?)
             }
-            Shipping::Release => ("RELEASE_CLAIM", order.release()),
             Shipping::Report(report) => ("REPORT_SHIPMENT", order.report(report)?),
             Shipping::Link(link) => ("LINK_RETURN", order.link(link)?),
         };

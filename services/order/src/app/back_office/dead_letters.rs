@@ -12,6 +12,8 @@ use crate::layers::{
 
 /// Older ones cannot be redriven: the inbox rows that detect duplicates may have been purged.
 pub const REDRIVE_AGE_MAX: Duration = dead_letters::AGE_MAX;
+/// A hundred years.
+const ANY_AGE: Duration = Duration::from_hours(100 * 365 * 24);
 
 #[derive(Clone, Copy, Debug)]
 pub struct ListDeadLetters {
@@ -84,9 +86,13 @@ impl App {
 
     pub(crate) async fn redrive(&self, id: i64, actor: &str, reason: &str) -> Result<(), Error> {
         let action = OperatorAction { actor, reason };
-        match dead_letters::redrive(&self.pool, &self.consumers, id, REDRIVE_AGE_MAX, action)
-            .await?
-        {
+        let letter = dead_letters::find(&mut *self.pool.acquire().await?, id).await?;
+        // A webhook may be sent twice, but must not get lost.
+        let age_max = match letter {
+            Some(letter) if letter.envelope.topic == self.order_topic => ANY_AGE,
+            _ => REDRIVE_AGE_MAX,
+        };
+        match dead_letters::redrive(&self.pool, &self.consumers, id, age_max, action).await? {
             Redriven::Poison(why) => Err(DeadLetterError::StillPoison { id, why }.into()),
             _ => Ok(()),
         }

@@ -27,10 +27,7 @@ pub(crate) enum Party {
     /// Staff, the shop's backend or the warehouse.
     Shop,
     /// With the order's age, and for how long they may cancel.
-    Customer {
-        age: Duration,
-        hours_max: Option<u32>,
-    },
+    Customer { age: Duration, hours_max: u32 },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -40,7 +37,12 @@ pub(crate) enum Refusal {
     #[error("the order is claimed or has a parcel; the shop can take its goods back as a return")]
     Claimed,
     #[error(
-        "a customer can cancel only within {0} hours; the shop can take the goods back as a return"
+        "the order is claimed by {}; do not pack it, unless that claim is released first",
+        if .0.is_empty() { "a packer who gave no name" } else { .0.as_str() }
+    )]
+    OtherPacker(String),
+    #[error(
+        "a customer can cancel only within {0} h of placing the order; the shop can take the goods back as a return"
     )]
     TooLate(u32),
     #[error(
@@ -55,6 +57,10 @@ pub(crate) enum Refusal {
         "a customer cannot cancel or drop a replacement, because that refunds nothing; ask the shop"
     )]
     IsReplacement,
+    #[error(
+        "an operator has closed a return of the order, so a cancel would restock its units again; take the rest back as a return"
+    )]
+    ClosedReturn,
     #[error("a return of the order is in progress; retry")]
     Returning,
     #[error("the order has {left} of {sku} left for this, not {wanted}")]
@@ -114,7 +120,7 @@ impl Order {
         match party {
             Party::Customer {
                 age,
-                hours_max: Some(hours),
+                hours_max: hours,
             } if age >= Duration::from_hours(hours.into()) => Err(Refusal::TooLate(hours)),
             _ if self.after_sale.is_returning() => Err(Refusal::Returning),
             _ => self.check_confirmed(),

@@ -12,6 +12,8 @@ pub(crate) struct Report {
     pub(crate) is_extra: bool,
     /// Only of an extra parcel.
     pub(crate) replaces_tracking_number: String,
+    /// Who gets the claim if the order has none.
+    pub(crate) packer: String,
 }
 
 impl Report {
@@ -35,8 +37,17 @@ impl Report {
 }
 
 impl Order {
-    pub(crate) fn claim(&self, accepts_withdrawn: bool) -> Result<Vec<Change>, Refusal> {
-        let changes = self.implied_claim()?;
+    /// Packers without a name cannot be told apart, so their second claim is refused even if it is a repeat.
+    pub(crate) fn claim(
+        &self,
+        packer: &str,
+        accepts_withdrawn: bool,
+    ) -> Result<Vec<Change>, Refusal> {
+        let changes = self.implied_claim(packer)?;
+        let holder = &self.after_sale.packer;
+        if self.after_sale.is_claimed && (packer.is_empty() || packer != holder) {
+            return Err(Refusal::OtherPacker(holder.clone()));
+        }
         let withdrawn_minor = self.withdrawn_minor();
         if withdrawn_minor > 0 && !accepts_withdrawn {
             return Err(Refusal::Withdrawn(withdrawn_minor));
@@ -48,22 +59,32 @@ impl Order {
     }
 
     /// A parcel that has left is a fact, so it needs no open units and no money.
-    fn implied_claim(&self) -> Result<Vec<Change>, Refusal> {
+    fn implied_claim(&self, packer: &str) -> Result<Vec<Change>, Refusal> {
         self.check_confirmed()?;
         let is_new = !self.after_sale.is_claimed;
-        Ok(Vec::from_iter(is_new.then_some(Change::Claimed)))
+        Ok(Vec::from_iter(
+            is_new.then(|| Change::Claimed(packer.to_owned())),
+        ))
     }
 
-    pub(crate) fn release(&self) -> Vec<Change> {
-        let holds_units = self.after_sale.is_claimed && !self.open().is_empty();
-        Vec::from_iter(holds_units.then_some(Change::Released))
+    /// `packer` is `None` for an operator, who may give back any claim. Otherwise a late repeat of one packer's release
+    /// would free an order that the next one is packing.
+    pub(crate) fn release(&self, packer: Option<&str>) -> Result<Vec<Change>, Refusal> {
+        if !self.after_sale.is_claimed || self.open().is_empty() {
+            return Ok(Vec::new());
+        }
+        let holder = &self.after_sale.packer;
+        if !holder.is_empty() && packer.is_some_and(|packer| packer != holder) {
+            return Err(Refusal::OtherPacker(holder.clone()));
+        }
+        Ok(vec![Change::Released])
     }
 
     pub(crate) fn report(&self, report: &Report) -> Result<Vec<Change>, Refusal> {
         let mut parcels = self.parcels_of(report);
         let mut changes = Vec::new();
         if parcels.is_empty() {
-            changes = self.implied_claim()?;
+            changes = self.implied_claim(&report.packer)?;
             parcels.push(self.new_parcel(report)?);
         }
         for mut parcel in parcels {

@@ -9,7 +9,7 @@ use crate::layers::domain::{
 
 const CUSTOMER: Party = Party::Customer {
     age: Duration::from_hours(2),
-    hours_max: None,
+    hours_max: 3,
 };
 
 /// Lines are SKU, quantity and price. Adjustments are kind, amount and SKU.
@@ -314,7 +314,7 @@ fn customer_gets_no_money_for_what_is_claimed_or_shipped_or_after_the_limit() {
     let mut sale = three_mugs();
     let late = Party::Customer {
         age: Duration::from_hours(2),
-        hours_max: Some(2),
+        hours_max: 2,
     };
     assert_eq!(sale.check_cancel(CUSTOMER), Ok(()));
     assert_eq!(sale.check_cancel(late), Err(Refusal::TooLate(2)));
@@ -368,7 +368,7 @@ fn only_a_confirmed_order_is_claimed_shipped_or_returned() {
         let mut sale = three_mugs();
         sale.state = state;
         let refusals = [
-            sale.claim(false).err(),
+            sale.claim("ann", false).err(),
             sale.report(&Report::default()).err(),
             sale.takes(back("MUG", 1), true).err(),
         ];
@@ -381,12 +381,32 @@ fn only_a_confirmed_order_is_claimed_shipped_or_returned() {
 }
 
 #[test]
+fn only_the_named_holder_repeats_a_claim() {
+    for (holder, packer, may_repeat, may_release) in [
+        ("ann", "ann", true, true),
+        ("ann", "bob", false, false),
+        ("ann", "", false, false),
+        ("", "", false, true),
+        ("", "bob", false, true),
+    ] {
+        let mut sale = three_mugs();
+        sale.after_sale.apply(Change::Claimed(holder.into()));
+        let refusal = || Refusal::OtherPacker(holder.into());
+        let repeat = may_repeat.then(Vec::new).ok_or_else(refusal);
+        assert_eq!(sale.claim(packer, false), repeat);
+        let release = may_release.then(|| vec![Change::Released]);
+        assert_eq!(sale.release(Some(packer)), release.ok_or_else(refusal));
+        assert_eq!(sale.release(None), Ok(vec![Change::Released]));
+    }
+}
+
+#[test]
 fn shipped_order_has_no_claim_to_give_back_and_takes_no_other_parcel() {
     let mut sale = three_mugs();
     sale.ships("one", units("MUG", 1), InTransit).unwrap();
-    assert!(matches!(sale.release()[..], [Change::Released]));
+    assert_eq!(sale.release(None), Ok(vec![Change::Released]));
     sale.ships("", Units::new(), InTransit).unwrap();
-    assert!(sale.release().is_empty());
+    assert_eq!(sale.release(None), Ok(Vec::new()));
     assert_eq!(
         sale.ships("typo", Units::new(), InTransit),
         Err(Refusal::UnknownParcel)
@@ -524,8 +544,11 @@ fn return_refunds_a_stated_amount_from_0_to_its_share() {
 fn withdrawn_money_stops_a_claim_that_does_not_accept_it_and_no_parcel() {
     let mut sale = three_mugs();
     sale.after_sale.withdrawn_minor = 500;
-    assert_eq!(sale.claim(false), Err(Refusal::Withdrawn(500)));
-    assert_eq!(sale.claim(true), Ok(vec![Change::Claimed]));
+    assert_eq!(sale.claim("ann", false), Err(Refusal::Withdrawn(500)));
+    assert_eq!(
+        sale.claim("ann", true),
+        Ok(vec![Change::Claimed("ann".into())])
+    );
     sale.ships("one", Units::new(), InTransit).unwrap();
     assert_eq!(sale.phrase(), "shipped; money is withdrawn");
 }

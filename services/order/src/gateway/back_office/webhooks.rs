@@ -144,6 +144,13 @@ impl Endpoint {
     }
 }
 
+/// Whether an endpoint can subscribe to this type.
+pub(crate) fn is_order_event(event_type: &str) -> bool {
+    event_type
+        .strip_prefix(PACKAGE)
+        .is_some_and(|name| tercet_contracts::ORDER_EVENTS.contains(&name))
+}
+
 pub(crate) fn is_name(text: &str) -> bool {
     text.chars()
         .all(|character| character.is_ascii_alphanumeric() || "-_".contains(character))

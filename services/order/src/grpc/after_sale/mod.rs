@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use tercet_admin::OperatorAction;
 use tercet_contracts::{current::order::v1 as pb, message};
 use tercet_grpc_status::FieldViolations;
-use tonic::{Request, Status};
+use tercet_service_kit::access;
+use tonic::{Request, Status, metadata::MetadataMap};
 
 use super::{
     convert::{idempotency_key, page_of},
@@ -41,8 +43,25 @@ pub(super) fn list_waiting(
     })
 }
 
-pub(super) fn report(request: &pb::ReportShipmentRequest) -> Result<(OrderId, Report), Status> {
+/// Who packs: the caller's name, or without a credential the operator's, and the name that the request gives.
+pub(super) fn packer(metadata: &MetadataMap, given: &str) -> Result<String, Status> {
+    let given = given.trim();
+    let mut violations = FieldViolations::default();
+    let checked = violations.take("packer", tercet_money::card::check_reference(given));
+    complete(checked, violations)?;
+    let operator = OperatorAction::from_metadata(metadata)?.unwrap_or_default();
+    let caller = access::actor(&operator.actor);
+    let mut names = vec![caller.as_str(), given];
+    names.retain(|name| !name.is_empty());
+    names.dedup();
+    Ok(names.join("/"))
+}
+
+pub(super) fn report(
+    call: &Request<pb::ReportShipmentRequest>,
+) -> Result<(OrderId, Report), Status> {
     use pb::shipment::State;
+    let request = call.get_ref();
     let mut violations = FieldViolations::default();
     let id = violations.take("order_id", OrderId::parse(&request.order_id));
     let tracking_number = request.tracking_number.trim().to_owned();
@@ -82,6 +101,7 @@ pub(super) fn report(request: &pb::ReportShipmentRequest) -> Result<(OrderId, Re
             state,
             is_extra,
             replaces_tracking_number,
+            packer: packer(call.metadata(), "")?,
         },
     ))
 }

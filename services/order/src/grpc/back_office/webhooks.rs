@@ -75,6 +75,24 @@ impl WebhookService for Webhooks {
             count
         })))
     }
+
+    async fn discard_deliveries(
+        &self,
+        request: Request<pb::DiscardDeliveriesRequest>,
+    ) -> Result<Response<pb::DiscardDeliveriesResponse>, Status> {
+        let request = request.into_inner();
+        let mut violations = FieldViolations::default();
+        let endpoint = request.endpoint.to_lowercase();
+        let is_known = is_name(&endpoint) && self.is_registered(&endpoint).await?;
+        let rule = "must be a name that is or was in ORDER_WEBHOOKS";
+        violations.check(is_known, "endpoint", rule);
+        let operator = OperatorAction::parse(&mut violations, &request.actor, &request.reason);
+        let operator = complete(Some(operator), violations)?;
+        let count = self.discard(endpoint, operator).await?;
+        Ok(Response::new(message!(pb::DiscardDeliveriesResponse {
+            count
+        })))
+    }
 }
 
 fn view(delivery: Delivery) -> pb::Delivery {

@@ -16,7 +16,10 @@ pub(crate) fn event(order: &Order, change: &Change, topic: &str) -> serde_json::
         };
     }
     match change {
-        Change::Claimed => event!(OrderClaimed),
+        Change::Claimed(packer) => {
+            let packer = packer.clone();
+            event!(OrderClaimed, packer)
+        }
         Change::Released => event!(OrderClaimReleased),
         Change::Shipment(parcel) => {
             let shipment = Some(message!(pb::Shipment {

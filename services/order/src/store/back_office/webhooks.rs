@@ -5,9 +5,9 @@ pub(crate) mod check;
 #[cfg(test)]
 mod tests;
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
-use sqlx::{AssertSqlSafe, Executor as _, PgConnection, PgPool, Row as _};
+use sqlx::{Executor as _, PgConnection, PgPool, types::Json};
 use tercet_crash_point::durable;
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -55,35 +55,57 @@ pub(crate) struct Resend {
     pub(crate) order_id: Option<Uuid>,
 }
 
-/// Adds the endpoints that are new, and flags all others as removed.
+/// Stores the endpoints of an instance that starts, each with the event types that it wants. Returns whether any
+/// endpoint gets events, which may be one that this instance lacks.
 ///
 /// A new name that comes while another one goes may be a rename. It takes over the start time of the old name, because
-/// otherwise neither would get the events that the consumer has not read yet.
-pub(crate) async fn register(pool: &PgPool, endpoints: Vec<&str>) -> sqlx::Result<()> {
-    let insert = sqlx::query(
-        "WITH changed AS (
-             UPDATE webhook_endpoints SET is_removed = (name <> ALL ($1::text[]))
-              WHERE is_removed <> (name <> ALL ($1::text[])) RETURNING since, is_removed),
-         unchecked AS (DELETE FROM webhook_check WHERE cardinality($1::text[]) = 0)
-         INSERT INTO webhook_endpoints (name, since)
-         SELECT unnest($1::text[]), coalesce((SELECT min(since) FROM changed WHERE is_removed), now())
-             ON CONFLICT DO NOTHING",
+/// otherwise neither would get the events that the consumer has not read yet. The old name then gets no more events.
+pub(crate) async fn register(
+    pool: &PgPool,
+    endpoints: &BTreeMap<&str, Vec<String>>,
+) -> sqlx::Result<bool> {
+    let upsert = sqlx::query(
+        "WITH named AS (
+             SELECT key AS name, ARRAY(SELECT jsonb_array_elements_text(value)) AS event_types FROM jsonb_each($1)),
+         renamed AS (
+             UPDATE webhook_endpoints SET is_removed = true, event_types = '{}'
+              WHERE NOT is_removed AND name NOT IN (SELECT name FROM named)
+                AND EXISTS (SELECT name FROM named EXCEPT SELECT name FROM webhook_endpoints) RETURNING since)
+         INSERT INTO webhook_endpoints (name, event_types, since)
+         SELECT name, event_types, coalesce((SELECT min(since) FROM renamed), now()) FROM named
+             ON CONFLICT (name) DO UPDATE SET event_types = excluded.event_types",
     );
-    durable(CRASH_POINT, insert.bind(endpoints).execute(pool))
+    durable(CRASH_POINT, upsert.bind(Json(endpoints)).execute(pool)).await?;
+    flag_removed(pool, endpoints.keys().copied().collect()).await?;
+    check::follow_endpoints(pool).await
+}
+
+/// Flags the endpoints that are not among `named`. They still get their events: during a rollout, an old instance
+/// cannot tell a removed endpoint from a new one. Only one that is also disabled is gone for certain.
+pub(crate) async fn flag_removed(pool: &PgPool, named: Vec<&str>) -> sqlx::Result<()> {
+    let flag = sqlx::query(
+        "UPDATE webhook_endpoints
+            SET is_removed = NOT is_removed,
+                event_types = CASE WHEN is_disabled AND NOT is_removed THEN '{}' ELSE event_types END
+          WHERE is_removed <> (name <> ALL ($1::text[]))",
+    );
+    durable(CRASH_POINT, flag.bind(named).execute(pool))
         .await
         .map(drop)
 }
 
+/// Queues the event for the endpoints that want it by their stored types, and for the `own` ones of this instance.
 pub(crate) async fn insert(
     conn: &mut PgConnection,
     event: &Event<'_>,
-    endpoints: &[&str],
+    own: &[&str],
 ) -> sqlx::Result<()> {
     sqlx::query(
         "INSERT INTO webhook_deliveries (endpoint, order_id, event_id, event_type, body)
-         SELECT name, $2, $3, $4, $5 FROM webhook_endpoints WHERE name = ANY ($1) AND since <= $6",
+         SELECT name, $2, $3, $4, $5 FROM webhook_endpoints
+          WHERE (name = ANY ($1) OR $4 = ANY (event_types)) AND since <= $6",
     )
-    .bind(endpoints)
+    .bind(own)
     .bind(event.order_id)
     .bind(event.id)
     .bind(event.kind)
@@ -224,29 +246,37 @@ pub(crate) async fn enable(conn: &mut PgConnection, endpoint: &str) -> sqlx::Res
     Ok(changed.rows_affected() > 0)
 }
 
-/// Also those of endpoints that are no longer in the settings.
-pub(crate) async fn purge(pool: &PgPool, keep: Duration) -> sqlx::Result<()> {
-    let seconds = keep.as_secs_f64();
-    let mut after = 0_i64;
-    loop {
-        // Statements in one text share a transaction, which cannot stay open if a shutdown drops this future.
-        let chunk = pool.fetch_all(sqlx::raw_sql(AssertSqlSafe(format!(
-            "{IN_INDEX_ORDER};
-             DELETE FROM webhook_deliveries WHERE id = ANY (ARRAY(
-                 SELECT id FROM webhook_deliveries
-                  WHERE id > {after} AND queued_at < now() - make_interval(secs => {seconds})
-                  ORDER BY id LIMIT {CHUNK}))
-             RETURNING id"
-        ))));
-        let deleted = durable("webhook.purge", chunk).await?;
-        let count = deleted.len();
-        if count == 0 {
-            return Ok(());
-        }
-        for row in deleted {
-            after = after.max(row.try_get("id")?);
-        }
-        tracing::warn!(count, "undelivered webhooks deleted after their retention");
-        tercet_service_kit::work::progressed();
-    }
+/// No further event is queued for the endpoint, until an instance starts with it. Returns whether it got any.
+pub(crate) async fn unsubscribe(conn: &mut PgConnection, endpoint: &str) -> sqlx::Result<bool> {
+    let update =
+        "UPDATE webhook_endpoints SET event_types = '{}' WHERE name = $1 AND event_types <> '{}'";
+    let changed = sqlx::query(update).bind(endpoint).execute(conn).await?;
+    Ok(changed.rows_affected() > 0)
+}
+
+/// Deletes the next chunk of the endpoint's deliveries after the id `after`: all if it is removed, otherwise those
+/// whose retries have ended. Returns the chunk's size and its last id.
+pub(crate) async fn discard(
+    conn: &mut PgConnection,
+    endpoint: &str,
+    is_removed: bool,
+    after: i64,
+) -> sqlx::Result<(i64, Option<i64>)> {
+    let delete = "
+        WITH gone AS (
+            DELETE FROM webhook_deliveries WHERE id = ANY (ARRAY(
+                   SELECT id FROM webhook_deliveries
+                    WHERE endpoint = $1 AND -id < -$3::bigint AND ($2 OR next_attempt_at IS NULL) IS TRUE
+                    ORDER BY -id DESC LIMIT $4))
+               AND ($2 OR next_attempt_at IS NULL) IS TRUE
+            RETURNING id)
+        SELECT count(*), max(id) FROM gone";
+    conn.execute(IN_INDEX_ORDER).await?;
+    sqlx::query_as(delete)
+        .bind(endpoint)
+        .bind(is_removed)
+        .bind(after)
+        .bind(CHUNK)
+        .fetch_one(conn)
+        .await
 }

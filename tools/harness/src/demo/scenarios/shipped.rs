@@ -30,7 +30,8 @@ async fn scenario(run: &ScenarioRun<'_>) -> anyhow::Result<Outcome> {
     let orders = || remote.order_service();
 
     let claim = message!(pb::ClaimOrderRequest {
-        order_id: id.clone()
+        order_id: id.clone(),
+        packer: "demo".to_owned()
     });
     retry(async || Ok(orders().claim_order(remote.request(claim.clone())).await?)).await?;
     let refusal = run.cancel(&id).await.err();

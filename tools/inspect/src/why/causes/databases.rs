@@ -134,7 +134,7 @@ pub(super) fn unknown_id(facts: &Facts) -> Option<Finding> {
         .advise("tercet order list shows the newest orders")
         .advise(
             "are these the databases of that order? By default, events are kept for 7 days \
-             (RETENTION_OUTBOX_DAYS), and keys for 1 day (RETENTION_IDEMPOTENCY_KEYS_DAYS)",
+             (RETENTION_OUTBOX_DAYS), and keys until their order is archived",
         ),
         (Some((service, why)), _) => Finding::new(
             Cause::DatabaseDown,

@@ -7,12 +7,19 @@ use tercet_inbox::{BoxError, Envelope, HandleError, Handled, Handler, Seen};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use super::Webhooks;
-use crate::layers::store::back_office::webhooks::{self as store, CONSUMER, Event};
+use crate::layers::{
+    gateway::back_office::webhooks::is_order_event,
+    store::back_office::webhooks::{self as store, CONSUMER, Event},
+};
 
 impl Handler for Webhooks {
     async fn handle(&self, envelope: Envelope) -> Result<Handled, HandleError> {
         self.note_lag(&envelope);
         let kind = envelope.ce_type().unwrap_or_default();
+        // Any other event is recorded in the inbox even if no endpoint wants it, so that it never counts as missed.
+        if !is_order_event(kind) {
+            return Ok(Handled::Skipped);
+        }
         let wanting = self
             .endpoints
             .iter()
@@ -20,9 +27,6 @@ impl Handler for Webhooks {
         let (names, signals): (Vec<_>, Vec<_>) = wanting
             .map(|(endpoint, signal)| (endpoint.name.as_str(), signal))
             .unzip();
-        if names.is_empty() {
-            return Ok(Handled::Skipped);
-        }
         let event = read(&envelope)
             .ok_or_else(|| HandleError::Poison("not a valid event of an order".into()))?;
         self.queue(&event, &names)
@@ -41,10 +45,10 @@ impl Handler for Webhooks {
 }
 
 impl Webhooks {
-    async fn queue(&self, event: &Event<'_>, endpoints: &[&str]) -> Result<(), BoxError> {
+    async fn queue(&self, event: &Event<'_>, own: &[&str]) -> Result<(), BoxError> {
         let mut tx = self.pool.begin().await?;
         if tercet_inbox::record(&mut tx, CONSUMER, event.id).await? == Seen::First {
-            store::insert(&mut tx, event, endpoints).await?;
+            store::insert(&mut tx, event, own).await?;
         }
         Ok(durable("webhook.queue", tx.commit()).await?)
     }

@@ -28,17 +28,12 @@ impl Webhooks {
         }
     }
 
-    pub(crate) async fn report_missed(
-        self,
-        inbox_keep: Duration,
-        readiness: Readiness,
-        shutdown: CancellationToken,
-    ) {
+    pub(crate) async fn report_missed(self, readiness: Readiness, shutdown: CancellationToken) {
         let report = async {
             let (mut rounds, mut former) = (Rounds::new("webhook-events", CHECK_EVERY), None);
             loop {
                 let round = async {
-                    match self.find_missed(inbox_keep, &readiness).await? {
+                    match self.find_missed(&readiness).await? {
                         // Only if it is the same one, because another instance may be working through a backlog.
                         Some(Missed { id, since }) if former == Some(id) => {
                             return Err(BoxError::from(format!(
@@ -56,13 +51,8 @@ impl Webhooks {
         shutdown.run_until_cancelled(report).await;
     }
 
-    async fn find_missed(
-        &self,
-        inbox_keep: Duration,
-        readiness: &Readiness,
-    ) -> sqlx::Result<Option<Missed>> {
-        check::set_event_types(&self.pool, &self.wanted_types()).await?;
-        let missed = check::advance(&self.pool, inbox_keep).await?;
+    async fn find_missed(&self, readiness: &Readiness) -> sqlx::Result<Option<Missed>> {
+        let missed = check::advance(&self.pool).await?;
         let is_catching_up = self.is_catching_up.swap(false, Ordering::Relaxed);
         // The consumer's own check has the cause then.
         let is_stopped = readiness
@@ -70,13 +60,5 @@ impl Webhooks {
             .iter()
             .any(|it| it.starts_with("webhooks: "));
         Ok(missed.filter(|_| !is_catching_up && !is_stopped))
-    }
-
-    fn wanted_types(&self) -> Vec<String> {
-        let endpoints = self.endpoints.iter();
-        let mut types: Vec<_> = endpoints.flat_map(|(it, _)| it.wanted_types()).collect();
-        types.sort_unstable();
-        types.dedup();
-        types
     }
 }

@@ -9,11 +9,11 @@ use std::{
     time::Duration,
 };
 
-use sqlx::PgPool;
+use sqlx::{PgPool, PgTransaction};
 use tercet_admin::OperatorAction;
 use tercet_crash_point::durable;
 use tercet_order_model::webhooks::endpoint_states;
-use tercet_service_kit::{owned, work::Rounds};
+use tercet_service_kit::{owned, work::repeat};
 use tercet_telemetry::metrics::definitions::WEBHOOK_UNDELIVERED_OLDEST;
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
@@ -26,8 +26,6 @@ use crate::layers::{
 };
 
 const MEASURE_EVERY: Duration = Duration::from_secs(15);
-/// Once an hour.
-const MEASUREMENTS_PER_PURGE: u64 = 240;
 
 /// Cheap to clone.
 #[derive(Clone)]
@@ -35,21 +33,26 @@ pub(crate) struct Webhooks {
     pool: PgPool,
     /// Each with the signal that it has a new delivery.
     endpoints: Arc<[(Endpoint, Notify)]>,
+    /// Whether any endpoint got events when this instance started, its own or another instance's.
+    pub(crate) has_subscribers: bool,
     /// Whether the consumer has got an old event since the last check for missed ones.
     is_catching_up: Arc<AtomicBool>,
 }
 
 impl Webhooks {
-    pub(crate) fn new(pool: PgPool, endpoints: Vec<Endpoint>) -> Self {
-        let endpoints = endpoints
-            .into_iter()
-            .map(|endpoint| (endpoint, Notify::new()))
+    /// Stores the endpoints. Call it before the first order is taken, so that none misses an event.
+    pub(crate) async fn register(pool: &PgPool, endpoints: &[Endpoint]) -> Result<Self, Error> {
+        let wanted = endpoints
+            .iter()
+            .map(|endpoint| (endpoint.name.as_str(), endpoint.wanted_types().collect()))
             .collect();
-        Self {
-            pool,
-            endpoints,
+        let signalled = |endpoint: &Endpoint| (endpoint.clone(), Notify::new());
+        Ok(Self {
+            has_subscribers: store::register(pool, &wanted).await?,
+            pool: pool.clone(),
+            endpoints: endpoints.iter().map(signalled).collect(),
             is_catching_up: Arc::default(),
-        }
+        })
     }
 
     pub(crate) fn names(&self) -> Vec<&str> {
@@ -59,9 +62,11 @@ impl Webhooks {
             .collect()
     }
 
-    /// Before the first order is taken.
-    pub(crate) async fn register(&self) -> Result<(), Error> {
-        Ok(store::register(&self.pool, self.names()).await?)
+    /// Whether any instance has ever had this endpoint.
+    pub(crate) async fn is_registered(&self, name: &str) -> Result<bool, Error> {
+        let pool = self.pool.clone();
+        let states = owned(async move { endpoint_states(&mut *pool.acquire().await?).await });
+        Ok(states.await??.iter().any(|endpoint| endpoint.name == name))
     }
 
     /// With whether there are more.
@@ -91,17 +96,22 @@ impl Webhooks {
             let mut after = 0;
             loop {
                 let mut tx = pool.begin().await?;
+                let former = which.from_endpoint.as_ref();
+                let has_ended = match former.filter(|_| which.order_id.is_none()) {
+                    Some(former) => store::unsubscribe(&mut tx, former).await?,
+                    None => false,
+                };
                 let (count, last) = store::resend(&mut tx, &which, after).await?;
                 let is_last = count < store::CHUNK;
                 let was_stopped = is_last && store::enable(&mut tx, &which.endpoint).await?;
-                if count == 0 && !was_stopped {
+                if count == 0 && !was_stopped && !has_ended {
                     return Ok(all);
                 }
                 let detail = format!("deliveries: {count}{origin}");
                 operator
                     .record(&mut tx, "RESEND_WEBHOOKS", &which.endpoint, &detail)
                     .await?;
-                durable("webhook.resend", tx.commit()).await?;
+                commit_chunk(tx).await?;
                 all += count;
                 if is_last {
                     return Ok(all);
@@ -112,27 +122,46 @@ impl Webhooks {
         .await?
     }
 
-    pub(crate) async fn run_upkeep(self, keep: Duration, shutdown: CancellationToken) {
-        let upkeep = async {
-            let mut rounds = Rounds::new("webhook-upkeep", MEASURE_EVERY);
-            let mut round = 0_u64;
+    /// Deletes deliveries for good, and returns their number. An endpoint that this instance lacks loses all, and gets
+    /// no further events. Any other loses those whose retries have ended.
+    pub(crate) async fn discard(
+        &self,
+        endpoint: String,
+        operator: OperatorAction,
+    ) -> Result<i64, Error> {
+        let is_removed = !self.names().contains(&endpoint.as_str());
+        let pool = self.pool.clone();
+        owned(async move {
+            let (mut all, mut after) = (0, 0);
             loop {
-                let purge = round.is_multiple_of(MEASUREMENTS_PER_PURGE).then_some(keep);
-                // A failed round is repeated, with its purge.
-                round += u64::from(rounds.run(self.upkeep(purge)).await.is_some());
+                let mut tx = pool.begin().await?;
+                let has_ended = is_removed && store::unsubscribe(&mut tx, &endpoint).await?;
+                let (count, last) = store::discard(&mut tx, &endpoint, is_removed, after).await?;
+                if count == 0 && !has_ended {
+                    return Ok(all);
+                }
+                let detail = format!("deliveries: {count}");
+                operator
+                    .record(&mut tx, "DISCARD_WEBHOOKS", &endpoint, &detail)
+                    .await?;
+                commit_chunk(tx).await?;
+                all += count;
+                after = last.unwrap_or(after);
             }
-        };
+        })
+        .await?
+    }
+
+    pub(crate) async fn run_upkeep(self, shutdown: CancellationToken) {
+        let upkeep = repeat("webhook-upkeep", MEASURE_EVERY, || self.upkeep());
         shutdown.run_until_cancelled(upkeep).await;
     }
 
-    async fn upkeep(&self, purge_after: Option<Duration>) -> sqlx::Result<()> {
+    async fn upkeep(&self) -> sqlx::Result<()> {
         // During a rollout the instances differ in their endpoints. Repeating this lets those that remain decide.
-        store::register(&self.pool, self.names()).await?;
-        self.measure_undelivered().await?;
-        if let Some(keep) = purge_after {
-            store::purge(&self.pool, keep).await?;
-        }
-        Ok(())
+        store::flag_removed(&self.pool, self.names()).await?;
+        store::check::follow_endpoints(&self.pool).await?;
+        self.measure_undelivered().await
     }
 
     /// Removed endpoints are measured too, so that the alert shows their deliveries.
@@ -143,4 +172,9 @@ impl Webhooks {
         }
         Ok(())
     }
+}
+
+/// An operator's action that is interrupted between two chunks can be repeated.
+async fn commit_chunk(tx: PgTransaction<'_>) -> sqlx::Result<()> {
+    durable("webhook.resend", tx.commit()).await
 }

@@ -1,4 +1,6 @@
 //! Table `webhook_check`: compares the outbox with the consumer's inbox, each event once.
+//!
+//! The outbox keeps the events that the check has not passed, however old they are. Migration 36 has that trigger.
 
 use std::time::Duration;
 
@@ -18,27 +20,28 @@ pub(crate) struct Missed {
     pub(crate) since: String,
 }
 
-/// Begins at the present if the types are new, because the consumer leaves no inbox row for an event that it skips.
-/// An instance with the former types may skip events until it stops, so a change takes effect 30 s later.
-pub(crate) async fn set_event_types(pool: &PgPool, event_types: &[String]) -> sqlx::Result<()> {
-    let same = sqlx::query("SELECT FROM webhook_check WHERE event_types = $1");
-    if same.bind(event_types).fetch_optional(pool).await?.is_none() {
-        let begin = sqlx::query(
-            "INSERT INTO webhook_check (event_types, since, checked_id)
-             SELECT $1, now(), coalesce(max(id), 0) FROM outbox_events
-                 ON CONFLICT (is_only) DO UPDATE
-                SET event_types = $1, since = now() + interval '30 s', checked_id = excluded.checked_id
-              WHERE webhook_check.event_types <> $1",
-        );
-        durable(CRASH_POINT, begin.bind(event_types).execute(pool)).await?;
-    }
-    Ok(())
+/// Makes the check look for the event types that any endpoint wants, and returns whether there are any. It begins at the
+/// present with the first endpoint, and ends with the last one.
+pub(crate) async fn follow_endpoints(pool: &PgPool) -> sqlx::Result<bool> {
+    let follow = sqlx::query_scalar(
+        r#"WITH wanted AS (
+               SELECT array_agg(DISTINCT kind COLLATE "C" ORDER BY kind COLLATE "C") AS kinds
+                 FROM webhook_endpoints, unnest(event_types) AS kind),
+           ended AS (DELETE FROM webhook_check USING wanted WHERE kinds IS NULL),
+           changed AS (
+               INSERT INTO webhook_check (event_types, since, checked_id)
+               SELECT kinds, now(), (SELECT coalesce(max(id), 0) FROM outbox_events) FROM wanted
+                WHERE kinds IS NOT NULL AND NOT EXISTS (SELECT FROM webhook_check WHERE event_types = kinds)
+                   ON CONFLICT (is_only) DO UPDATE SET event_types = excluded.event_types)
+           SELECT kinds IS NOT NULL FROM wanted"#,
+    );
+    durable(CRASH_POINT, follow.fetch_one(pool)).await
 }
 
 /// Advances to the first event that is on its way or missed, and returns it if it is missed.
-pub(crate) async fn advance(pool: &PgPool, inbox_keep: Duration) -> sqlx::Result<Option<Missed>> {
+pub(crate) async fn advance(pool: &PgPool) -> sqlx::Result<Option<Missed>> {
     loop {
-        let chunk = sqlx::raw_sql(AssertSqlSafe(next_chunk(inbox_keep)));
+        let chunk = sqlx::raw_sql(AssertSqlSafe(next_chunk()));
         let Some(row) = pool.fetch_all(chunk).await?.pop() else {
             return Ok(None);
         };
@@ -58,8 +61,8 @@ pub(crate) async fn advance(pool: &PgPool, inbox_keep: Duration) -> sqlx::Result
 
 /// Quarantined events and dead letters have alerts of their own, and must not stop the check of later events. Row
 /// numbers and times are not taken at the same moment, so the time to republish from is a minute earlier.
-fn next_chunk(inbox_keep: Duration) -> String {
-    let (transit, keep) = (TRANSIT_MAX.as_secs(), inbox_keep.as_secs());
+fn next_chunk() -> String {
+    let transit = TRANSIT_MAX.as_secs();
     let chunk =
         format!("SELECT * FROM outbox_events WHERE id > checked_id ORDER BY id LIMIT {CHUNK}");
     format!(
@@ -72,7 +75,6 @@ fn next_chunk(inbox_keep: Duration) -> String {
                    SELECT id, created_at, CASE
                        WHEN created_at > now() - interval '{transit} s' THEN 'on its way'
                        WHEN event_type <> ALL (event_types) OR created_at < since
-                         OR extract(epoch FROM now() - created_at) > {keep}
                          OR (SELECT true FROM inbox_messages WHERE consumer = '{CONSUMER}' AND message_id = e.event_id)
                          OR (SELECT held OR quarantined_at IS NOT NULL FROM outbox_pending WHERE id = e.id) THEN 'done'
                        WHEN (SELECT true FROM outbox_pending WHERE id = e.id)
@@ -100,7 +102,7 @@ mod tests {
         SELECT md5(n::text)::uuid, 'order', n, 1, 'orders', 'a', '{}', now() - interval '1 hour'
           FROM generate_series(1, 2500) AS n;
         INSERT INTO inbox_messages SELECT 'webhooks', event_id FROM outbox_events WHERE id NOT IN (1500, 2400);
-        UPDATE webhook_check SET since = now() - interval '9 days'";
+        UPDATE webhook_check SET since = now() - interval '900 days'";
 
     /// A change, and the missed event that is found after it.
     const CASES: [(&str, Option<i64>); 10] = [
@@ -110,7 +112,7 @@ mod tests {
         ("INSERT INTO outbox_pending VALUES (1500, 0, 'order', '1500', 1)", None),
         ("UPDATE outbox_debezium SET confirmed_id = 1499", None),
         ("UPDATE outbox_events SET event_type = 'unwanted' WHERE id = 1500", Some(2400)),
-        ("UPDATE outbox_events SET created_at = now() - interval '8 days' WHERE id = 1500", Some(2400)),
+        ("UPDATE outbox_events SET created_at = now() - interval '800 days' WHERE id = 1500", Some(1500)),
         ("INSERT INTO outbox_pending VALUES (1500, 0, 'order', '1500', 1, 9, now(), false, now())", Some(2400)),
         (
             "INSERT INTO outbox_decisions (event_id, decision, actor, reason, stand_in_id)
@@ -137,10 +139,10 @@ mod tests {
     }
 
     async fn missed(pool: &PgPool, event_types: &[&str]) -> Option<i64> {
-        let event_types: Vec<_> = event_types.iter().map(|&it| it.to_owned()).collect();
-        set_event_types(pool, &event_types).await.unwrap();
-        let missed = advance(pool, Duration::from_hours(7 * 24)).await;
-        missed.unwrap().map(|it| it.id)
+        let event_types = event_types.iter().map(|&kind| kind.to_owned()).collect();
+        let endpoints = [("shop", event_types)].into();
+        register(pool, &endpoints).await.unwrap();
+        advance(pool).await.unwrap().map(|missed| missed.id)
     }
 
     #[tokio::test]
@@ -158,13 +160,17 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn events_from_before_a_change_of_settings_are_not_missed() {
+    async fn missed_event_outlasts_retention_and_changes_of_settings() {
         let (_database, pool) = database().await;
-        assert_eq!(missed(&pool, &["a", "b"]).await, None);
-        pool.execute("ROLLBACK TO filled").await.unwrap();
-        register(&pool, vec!["shop"]).await.unwrap();
+        let age = "UPDATE outbox_events SET created_at = now() - interval '800 days'";
+        pool.execute(age).await.unwrap();
+        assert_eq!(missed(&pool, &["a", "b"]).await, Some(1500));
+        register(&pool, &[].into()).await.unwrap();
+        let purge = async || tercet_outbox::purge(&pool, Duration::from_hours(24)).await;
+        assert_eq!(purge().await.unwrap(), 1_499);
         assert_eq!(missed(&pool, &["a"]).await, Some(1500));
-        register(&pool, Vec::new()).await.unwrap();
-        assert_eq!(missed(&pool, &["a"]).await, None);
+
+        assert_eq!(missed(&pool, &[]).await, None);
+        assert_eq!(purge().await.unwrap(), 1_001);
     }
 }

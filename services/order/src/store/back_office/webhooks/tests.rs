@@ -13,9 +13,8 @@ const HOUR: Duration = Duration::from_hours(1);
 
 async fn database() -> TestDatabase {
     let database = TestDatabase::migrated("order", &MIGRATOR).await;
-    store::register(database.pool(), vec!["a", "b"])
-        .await
-        .unwrap();
+    let endpoints = [("a", Vec::new()), ("b", Vec::new())].into();
+    store::register(database.pool(), &endpoints).await.unwrap();
     database
 }
 
@@ -131,9 +130,12 @@ async fn only_the_first_open_delivery_is_due_after_each_change() {
     assert_eq!(due_ids(pool, "a").await, [1]);
     resend_to(pool, "b").await;
     assert_eq!(due_ids(pool, "b").await, [1]);
-    let age = "UPDATE webhook_deliveries SET queued_at = now() - interval '1 day' WHERE id < 3";
-    pool.execute(age).await.unwrap();
-    store::purge(pool, HOUR).await.unwrap();
+    for _ in 0..2 {
+        fail(pool, &due(pool, "b").await[0], Duration::ZERO).await;
+    }
+    let mut conn = pool.acquire().await.unwrap();
+    let discarded = store::discard(&mut conn, "b", false, 0).await.unwrap();
+    assert_eq!(discarded, (2, Some(2)));
     assert_eq!(due_ids(pool, "b").await, [3]);
 }
 
