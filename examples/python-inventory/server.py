@@ -104,6 +104,12 @@ def start_relay(database: Database, service: str) -> Relay:
 
 def serve(address: str, services: list[grpc.GenericRpcHandler]) -> None:
     """Until SIGINT or SIGTERM."""
+    is_local = address.startswith(("127.", "localhost:", "[::1]:"))
+    if not is_local and os.environ.get("AUTH_INSECURE") != "unauthenticated":
+        raise SystemExit(
+            f"cannot listen on {address}: beyond the loopback, anyone could use this port. "
+            "Set AUTH_INSECURE=unauthenticated if only trusted callers can reach it"
+        )
     # By default a second process could listen on the same port, with another database.
     server = grpc.server(ThreadPoolExecutor(), options=[("grpc.so_reuseport", 0)])
     server.add_generic_rpc_handlers(services)

@@ -6,7 +6,7 @@ use axum::{
     Extension,
     body::{Body, to_bytes},
     extract::{Request, State},
-    http::{StatusCode, uri::PathAndQuery},
+    http::StatusCode,
     middleware::Next,
     response::{Html, IntoResponse, Response},
 };
@@ -20,6 +20,7 @@ use tercet_client::{
 
 use crate::{
     command::Command,
+    pages::sign_in,
     restored,
     state::Console,
     visit::{ACTOR_COOKIE, Visit},
@@ -59,6 +60,9 @@ pub(crate) async fn serve(
             .into_response();
     };
     let visit = Visit::new(console, &parts, &form);
+    if let Some(refusal) = sign_in::refusal(&visit).await {
+        return refusal.render(&visit);
+    }
     parts.extensions.insert(visit.clone());
     let handler = next.run(Request::from_parts(parts, Body::empty()));
     let (mut response, overviews) = tokio::join!(handler, restored::overviews(&visit));
@@ -136,12 +140,10 @@ impl Page {
             .iter()
             .find(|it| it.has_reason("UNAUTHENTICATED"));
         if let Some(refused) = refused.filter(|_| self.status != StatusCode::UNAUTHORIZED) {
-            let here = visit
-                .uri
-                .path_and_query()
-                .filter(|_| visit.method.is_safe());
-            let next = here.map_or("/", PathAndQuery::as_str);
-            self = Self::sign_in(next, visit.has_token.then(|| refused.clone()));
+            self = Self::sign_in(
+                visit.return_path(),
+                visit.has_token.then(|| refused.clone()),
+            );
         }
         let parameters = visit
             .parameters

@@ -25,6 +25,7 @@ use crate::{Server, Settings};
 If the services have authentication on, each person signs in with their own token. The console never sends
 TERCET_TOKEN. CONSOLE_TLS_CERT_FILE and CONSOLE_TLS_KEY_FILE turn on HTTPS. CONSOLE_PATH_PREFIX serves the pages
 below a path, such as /tercet. With TERCET_SAGAS_URL it has only the saga pages, for your own orchestrator.
+Beyond the loopback it requires a token and HTTPS, unless AUTH_INSECURE is unauthenticated or plaintext-tokens.
 More: tercet explain console")]
 pub struct Arguments {
     #[command(flatten)]

@@ -1,6 +1,6 @@
 //! The routes and the HTTP server.
 
-use std::{io, sync::Arc, time::Duration};
+use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 
 use anyhow::Context as _;
 use axum::{
@@ -12,7 +12,10 @@ use axum::{
 };
 use tercet_client::{admin::Remotes, failure::Failure};
 use tercet_connect::{Variables, tls::ServerTls};
-use tercet_service_kit::server::{bind, http_listener};
+use tercet_service_kit::{
+    access::Insecure,
+    server::{bind, http_listener},
+};
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
@@ -54,6 +57,7 @@ impl Server {
         let prefix: Prefix = prefix.unwrap_or_default();
         let tls = ServerTls::read(&variables, "CONSOLE_TLS", "http/1.1");
         let tls = tls.map_err(|error| Failure::usage(error.to_string()))?;
+        let requires_token = requires_token(settings.addr, tls.is_some(), &variables)?;
         let bound = bind(settings.addr)
             .await
             .context("the console cannot start");
@@ -65,6 +69,7 @@ impl Server {
         let console = Console {
             settings,
             has_tls: tls.is_some(),
+            requires_token,
             remotes,
             timeout,
             playground: None,
@@ -108,6 +113,32 @@ impl Server {
             () = drain_timeout => Ok(()),
         }
     }
+}
+
+/// The console would otherwise open services that listen only on the loopback, or that trust its client certificate.
+///
+/// # Errors
+/// The tokens would arrive in clear text.
+fn requires_token(
+    address: SocketAddr,
+    has_tls: bool,
+    variables: &Variables,
+) -> Result<bool, Failure> {
+    let allowed =
+        Insecure::allowed(variables).map_err(|error| Failure::usage(error.to_string()))?;
+    if Insecure::Unauthenticated.check(address, allowed).is_ok() {
+        return Ok(false);
+    }
+    if !has_tls {
+        let checked = Insecure::PlaintextTokens.check(address, allowed);
+        checked.map_err(|error| {
+            Failure::usage(error.to_string()).advise(
+                "CONSOLE_TLS_CERT_FILE turns on TLS; if the services have no authentication, \
+                 AUTH_INSECURE=unauthenticated makes every visitor an operator",
+            )
+        })?;
+    }
+    Ok(true)
 }
 
 fn router(console: Arc<Console>) -> Router {
@@ -163,7 +194,7 @@ fn pages(console: &Arc<Console>) -> Router {
             get(actions::preview).post(actions::perform),
         )
         .route("/playground", get(playground::show).post(playground::play))
-        .route("/sign-in", post(sign_in::sign_in))
+        .route(sign_in::PATH, post(sign_in::sign_in))
         .route("/sign-out", post(sign_in::sign_out))
         .fallback(async || pages::not_found())
         .layer(from_fn_with_state(Arc::clone(console), page::serve))

@@ -57,6 +57,8 @@ pub(crate) struct Console {
     pub(crate) settings: Settings,
     pub(crate) prefix: Prefix,
     pub(crate) has_tls: bool,
+    /// Whether a visitor needs a token even if a service would answer without one.
+    pub(crate) requires_token: bool,
     pub(crate) remotes: Remotes,
     /// The deadline of a call that changes something.
     pub(crate) timeout: Duration,

@@ -4,7 +4,10 @@ use std::{str::FromStr, sync::Arc, time::Duration};
 
 use axum::{
     extract::FromRequestParts,
-    http::{HeaderMap, HeaderName, Method, StatusCode, Uri, header::SET_COOKIE, request::Parts},
+    http::{
+        HeaderMap, HeaderName, Method, StatusCode, Uri, header::SET_COOKIE, request::Parts,
+        uri::PathAndQuery,
+    },
 };
 use clap::Args;
 use tercet_client::{admin::Remotes, failure::Failure, view::SagaView};
@@ -79,6 +82,12 @@ impl Visit {
 
     pub(crate) fn remotes_for(&self, token: &Secret) -> Remotes {
         remotes(&self.console, token, &Method::GET)
+    }
+
+    /// Where the visitor continues after signing in.
+    pub(crate) fn return_path(&self) -> &str {
+        let here = self.uri.path_and_query().filter(|_| self.method.is_safe());
+        here.map_or("/", PathAndQuery::as_str)
     }
 
     /// Whether the saga's subject is an order of the shop. Another orchestrator may use the same name for a kind.

@@ -5,6 +5,7 @@ mod access;
 mod collector;
 mod customers;
 mod environment;
+mod exposure;
 pub(crate) mod files;
 mod grpc;
 mod identity;

@@ -117,6 +117,78 @@ fn only_complete_forms_of_its_own_pages_change_anything() {
 }
 
 #[test]
+fn console_beyond_the_loopback_opens_no_service_unless_allowed() {
+    fixture::run(async {
+        let fixture = Fixture::start("console-exposed", |options| options).await;
+        let (exit, output) = fixture
+            .tercet("console", &[("CONSOLE_ADDR", "0.0.0.0:0")])
+            .await;
+        assert!(exit != 0 && output.contains("AUTH_INSECURE"), "{output}");
+
+        let choice = |value: &str| ("AUTH_INSECURE", value.to_owned());
+        let only_sagas = ("TERCET_SAGAS_URL", fixture.stack.url(Part::Order(0)));
+        for more in [None, Some(only_sagas)] {
+            let variables: Vec<_> = more
+                .into_iter()
+                .chain([choice("plaintext-tokens")])
+                .collect();
+            let console = Console::start(&fixture, &variables).await;
+            let url = &console.url;
+            let sagas = || http().get(format!("{url}/sagas"));
+            let adjust = || {
+                console
+                    .adjust("refused", Uuid::now_v7())
+                    .header("origin", url)
+            };
+            let sign_in = http().post(format!("{url}/sign-in")).header("origin", url);
+            for request in [
+                sagas(),
+                sagas().bearer_auth("made-up"),
+                adjust(),
+                adjust().bearer_auth("made-up"),
+                sign_in.form(&[("token", "made-up")]),
+            ] {
+                assert_eq!(status(request).await, 401, "{variables:?}");
+            }
+        }
+
+        let console = Console::start(&fixture, &[choice("unauthenticated")]).await;
+        let adjust = console.adjust("allowed", Uuid::now_v7());
+        assert_eq!(status(adjust.header("origin", &console.url)).await, 303);
+        assert_eq!(adjustments(&fixture).await, ["bob: allowed"]);
+        drop(console);
+        fixture.close().await;
+    });
+}
+
+#[test]
+fn console_beyond_the_loopback_admits_an_operators_token() {
+    fixture::run(async {
+        let (files, issuer) = (Files::new(), Issuer::es256());
+        let (fixture, _) = start_with_authentication(&files, &issuer).await;
+        let token = issuer.token("ann", "operator");
+        let only_sagas = ("TERCET_SAGAS_URL", fixture.stack.url(Part::Order(0)));
+        for more in [None, Some(only_sagas)] {
+            let choice = ("AUTH_INSECURE", "plaintext-tokens".to_owned());
+            let variables: Vec<_> = more.into_iter().chain([choice]).collect();
+            let console = Console::start(&fixture, &variables).await;
+            let url = &console.url;
+            let sagas = || http().get(format!("{url}/sagas"));
+            assert_eq!(status(sagas().bearer_auth(&token)).await, 200);
+            let customer = issuer.token("ada", "customer");
+            assert_eq!(status(sagas().bearer_auth(customer)).await, 401);
+
+            let sign_in = http().post(format!("{url}/sign-in")).header("origin", url);
+            let signed_in = sign_in.form(&[("token", &token)]).send().await.unwrap();
+            let cookie = signed_in.headers()["set-cookie"].to_str().unwrap();
+            let (cookie, _) = cookie.split_once(';').unwrap();
+            assert_eq!(status(sagas().header("cookie", cookie)).await, 200);
+        }
+        fixture.close().await;
+    });
+}
+
+#[test]
 fn visitor_never_gets_the_credentials_of_the_console() {
     fixture::run(async {
         let (files, issuer) = (Files::new(), Issuer::es256());

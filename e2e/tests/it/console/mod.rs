@@ -55,7 +55,13 @@ impl Console {
 
     pub(crate) async fn with(mut variables: Vec<(String, String)>, log: PathBuf) -> Self {
         let address = SocketAddr::from(([127, 0, 0, 1], free_port()));
-        variables.push(("CONSOLE_ADDR".to_owned(), address.to_string()));
+        // With a choice it listens on all addresses, because only there the choice has an effect.
+        let has_choice = variables.iter().any(|(name, _)| name == "AUTH_INSECURE");
+        let ip = if has_choice { "0.0.0.0" } else { "127.0.0.1" };
+        variables.push((
+            "CONSOLE_ADDR".to_owned(),
+            format!("{ip}:{}", address.port()),
+        ));
         let mut process = Process::start(ProcessOptions {
             name: "console".to_owned(),
             program: program("tercet"),

@@ -4,7 +4,10 @@ use http::Method;
 use uuid::Uuid;
 
 use super::{Answer, Api, restart, send, start};
-use crate::fixture;
+use crate::{
+    connect::{files::Files, tokens::Issuer},
+    fixture,
+};
 
 type Headers = &'static [(&'static str, &'static str)];
 
@@ -26,13 +29,10 @@ const FROM_OTHER_SITES: [Headers; 8] = [
 ];
 
 #[rustfmt::skip]
-const ALLOWED: [Headers; 8] = [
+const ALLOWED: [Headers; 6] = [
     // curl, without and with a body.
     &[],
     &[FORM],
-    // In a cluster, and behind a proxy.
-    &[("host", "tercet-order.shop.svc:8081")],
-    &[("host", "api.shop.example"), ("x-forwarded-for", "192.0.2.1")],
     // A page that the same proxy serves, and one that the setting lists.
     &[("origin", "https://api.shop.example"), ("sec-fetch-site", "same-origin")],
     &[("origin", "https://shop.example"), CROSS_SITE, TEXT],
@@ -45,7 +45,7 @@ const ALLOWED: [Headers; 8] = [
 fn json_port_refuses_other_sites_and_admits_programs() {
     fixture::run(async {
         let origins = [("ORDER_HTTP_CORS_ORIGINS", "https://shop.example")];
-        let (mut fixture, api) = start("json-cross-site", &origins).await;
+        let (fixture, api) = start("json-cross-site", &origins).await;
         for headers in FROM_OTHER_SITES {
             let answer = claim(&api, headers).await;
             assert_eq!(answer.status, 403, "{headers:?}");
@@ -58,15 +58,40 @@ fn json_port_refuses_other_sites_and_admits_programs() {
                 "{headers:?}"
             );
         }
+        fixture.close().await;
+    });
+}
 
-        restart(&mut fixture, &[("ORDER_HTTP_HOSTS", "order-service,")]).await;
-        let list = |host: &str| api.get("/v1/orders").header("host", host);
-        for host in ["order-service:8081", "localhost:8081", api.address.as_str()] {
-            send(list(host)).await.ok();
-        }
+#[test]
+fn json_port_without_tokens_serves_only_known_hosts() {
+    fixture::run(async {
+        let (mut fixture, api) = start("json-hosts", &[]).await;
         // After DNS rebinding, a page can add a proxy's headers to its requests.
-        let rebound = list("other.example:8081").header("x-forwarded-host", "localhost");
-        send(rebound).await.assert_error(421, "PERMISSION_DENIED");
+        let list = |host: &str| {
+            let request = api.get("/v1/orders").header("host", host);
+            request.header("x-forwarded-host", "localhost")
+        };
+        let statuses = async || {
+            let mut statuses = Vec::new();
+            for host in ["localhost:8081", &api.address, "shop:8081", "other.example"] {
+                statuses.push(send(list(host)).await.status);
+            }
+            statuses
+        };
+        assert_eq!(statuses().await, [200, 200, 421, 421]);
+        send(list("shop"))
+            .await
+            .assert_error(421, "PERMISSION_DENIED");
+        restart(&mut fixture, &[("ORDER_HTTP_HOSTS", "shop,")]).await;
+        assert_eq!(statuses().await, [200, 200, 200, 421]);
+
+        let files = Files::new();
+        let keys = files.write("jwks", &Issuer::es256().jwks());
+        restart(&mut fixture, &[("AUTH_JWKS_FILE", &keys)]).await;
+        assert_eq!(statuses().await, [401, 401, 401, 421]);
+        restart(&mut fixture, &[("ORDER_HTTP_HOSTS", "")]).await;
+        assert_eq!(statuses().await, [401; 4]);
+        restart(&mut fixture, &[("AUTH_JWKS_FILE", "")]).await;
         fixture.close().await;
     });
 }

@@ -57,6 +57,10 @@ impl Authenticator {
         Ok(caller)
     }
 
+    pub(crate) fn accepts_tokens(&self) -> bool {
+        self.tokens.is_some()
+    }
+
     /// A fetch of the issuer's keys, if the request's token needs one before [`authenticate`](Self::authenticate). It
     /// returns whether it succeeded.
     pub(crate) fn fetch_keys_for(

@@ -3,7 +3,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nix::sys::socket::{setsockopt, sockopt::Ipv6V6Only};
-use tercet_connect::tls::ServerTls;
+use tercet_connect::{Variables, tls::ServerTls};
 use tercet_grpc_status::ErrorDomain;
 use tokio::net::{TcpListener, TcpSocket};
 use tokio_util::task::TaskTracker;
@@ -21,10 +21,10 @@ use super::in_flight::InFlight;
 use super::incoming;
 use super::limits::Limits;
 use super::reflection;
-use crate::access::Methods;
+use crate::access::{Exposed, Insecure, Methods};
 use crate::admin_http::Readiness;
 use crate::database::DatabaseHealth;
-use crate::settings::Security;
+use crate::settings::{Exposure, Security};
 use crate::shutdown::Shutdown;
 use crate::work::Board;
 
@@ -41,6 +41,12 @@ pub enum ServeError {
     /// The transport failed.
     #[error("the gRPC server failed")]
     Transport(#[from] tonic::transport::Error),
+    /// A port is beyond the loopback, and lacks authentication or TLS.
+    #[error(transparent)]
+    Exposed(#[from] Exposed),
+    /// The listener is not usable.
+    #[error("cannot read the address of the gRPC server")]
+    Address(#[source] std::io::Error),
 }
 
 impl ServeError {
@@ -128,6 +134,7 @@ pub struct GrpcServer {
     domain: ErrorDomain,
     limits: Limits,
     tls: Option<ServerTls>,
+    exposure: Exposure,
     admission: Admission,
     routes: RoutesBuilder,
     services: Vec<&'static str>,
@@ -150,10 +157,13 @@ impl std::fmt::Debug for GrpcServer {
 impl GrpcServer {
     /// A server without methods. `domain` is the domain of the errors that the server itself returns.
     pub fn new(domain: ErrorDomain) -> Self {
+        // For a server without `security`. An invalid value allows nothing.
+        let allowed = Insecure::allowed(&Variables::from_env()).unwrap_or_default();
         Self {
             domain,
             limits: Limits::default(),
             tls: None,
+            exposure: Exposure::unauthenticated(allowed),
             admission: Admission::default(),
             routes: RoutesBuilder::default(),
             services: Vec::new(),
@@ -180,6 +190,7 @@ impl GrpcServer {
     /// Applies TLS, authentication and the limits on calls. [`Startup::serve`](crate::startup::Startup::serve) calls it.
     pub fn security(mut self, security: Security) -> Self {
         self.tls = security.server_tls;
+        self.exposure = security.exposure;
         self.admission.authenticator = security.authenticator;
         self.admission.rate = security.calls_per_second_max.map(RateLimit::per_second);
         if let Some(calls_max) = security.calls_max {
@@ -239,12 +250,19 @@ impl GrpcServer {
     /// `NOT_SERVING` as soon as the shutdown has begun.
     ///
     /// # Errors
-    /// A descriptor set is malformed, or the transport fails.
+    /// A port is [exposed](Exposed), a descriptor set is malformed, or the transport fails.
     pub async fn serve(
         mut self,
         listener: TcpListener,
         shutdown: Shutdown,
     ) -> Result<(), ServeError> {
+        let address = listener.local_addr().map_err(ServeError::Address)?;
+        self.exposure.check(address)?;
+        #[cfg(feature = "json")]
+        if let Some(json) = &mut self.json {
+            self.exposure.check(json.address())?;
+            json.guard_for(self.admission.authenticator.as_ref());
+        }
         let health = Health::new(&self.services, self.readiness.clone(), shutdown.begun()).await;
         self.routes.add_service(HealthServer::new(health.service()));
         reflection::add(&mut self.routes, &self.descriptors, &self.services)?;

@@ -31,6 +31,7 @@ pub use outbox::HELP as OUTBOX_HELP;
 pub use retention::Retention;
 #[doc(no_inline)]
 pub use secrecy::SecretString;
+pub(crate) use security::Exposure;
 pub use security::Security;
 #[doc(no_inline)]
 pub use tercet_connect::environment::unquote_all;

@@ -1,10 +1,11 @@
 //! The settings for TLS, credentials and callers. They are variables only, and the same in every service.
 
+use std::net::SocketAddr;
 use std::num::{NonZeroU16, NonZeroU32};
 
 use tercet_connect::{Invalid, Variables, grpc::Credentials, kafka::KafkaSettings, tls::ServerTls};
 
-use crate::access::Authenticator;
+use crate::access::{Authenticator, Exposed, Insecure};
 
 /// How a service protects its server and connects to Kafka.
 #[derive(Debug, Clone, Default)]
@@ -13,8 +14,44 @@ pub struct Security {
     pub kafka: KafkaSettings,
     pub(crate) server_tls: Option<ServerTls>,
     pub(crate) authenticator: Option<Authenticator>,
+    pub(crate) exposure: Exposure,
     pub(crate) calls_max: Option<NonZeroU16>,
     pub(crate) calls_per_second_max: Option<NonZeroU32>,
+}
+
+/// Decides on which addresses a server may listen.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Exposure {
+    weakness: Option<Insecure>,
+    allowed: Option<Insecure>,
+}
+
+impl Default for Exposure {
+    fn default() -> Self {
+        Self::unauthenticated(None)
+    }
+}
+
+impl Exposure {
+    pub(crate) fn unauthenticated(allowed: Option<Insecure>) -> Self {
+        let weakness = Some(Insecure::Unauthenticated);
+        Self { weakness, allowed }
+    }
+
+    pub(crate) fn check(self, address: SocketAddr) -> Result<(), Exposed> {
+        let check = |weakness: Insecure| weakness.check(address, self.allowed);
+        self.weakness.map_or(Ok(()), check)
+    }
+}
+
+fn weakness(tls: Option<&ServerTls>, authenticator: Option<&Authenticator>) -> Option<Insecure> {
+    match (tls, authenticator) {
+        (Some(_), Some(_)) => None,
+        // Without roles, but only the holders of the CA's certificates get in.
+        (Some(tls), None) if tls.requires_client_certificate() => None,
+        (_, None) => Some(Insecure::Unauthenticated),
+        (None, Some(_)) => Some(Insecure::PlaintextTokens),
+    }
 }
 
 impl Security {
@@ -28,7 +65,8 @@ TLS and credentials (variables only; see `tercet explain connect` and `access`):
                   AUTH_JWT_NAME_CLAIM [default: sub], AUTH_JWT_ROLES_CLAIM [default: roles],
                   AUTH_JWT_CLOCK_SKEW_SECONDS [default: 60], AUTH_JWT_ROLE_PREFIX,
                   AUTH_CERTIFICATE_ROLES, AUTH_ORCHESTRATOR [default: order-service],
-                  AUTH_OIDC_CLIENT_CERT_FILE, AUTH_OIDC_CLIENT_KEY_FILE
+                  AUTH_OIDC_CLIENT_CERT_FILE, AUTH_OIDC_CLIENT_KEY_FILE,
+                  AUTH_INSECURE [unauthenticated or plaintext-tokens: allows that beyond the loopback]
   limits          GRPC_CALLS_MAX [default: 256], GRPC_CALLS_PER_SECOND_MAX [default: none]
   other services  GRPC_TLS_CA_FILE, GRPC_TLS_CLIENT_CERT_FILE, GRPC_TLS_CLIENT_KEY_FILE, TERCET_TOKEN,
                   TERCET_OAUTH_TOKEN_ENDPOINT_URL, _CLIENT_ID, _CLIENT_SECRET, _SCOPE, _AUDIENCE
@@ -59,10 +97,17 @@ A secret X can come from the file X_FILE. Rotated files are used without a resta
             Credentials::read(variables, "GRPC_TLS_CA_FILE"),
             &mut problems,
         );
+        let kafka = take(KafkaSettings::read(variables), &mut problems);
+        let server_tls = take(ServerTls::read(variables, "GRPC_TLS", "h2"), &mut problems);
+        let authenticator = take(Authenticator::read(variables), &mut problems);
         let security = Self {
-            kafka: take(KafkaSettings::read(variables), &mut problems),
-            server_tls: take(ServerTls::read(variables, "GRPC_TLS", "h2"), &mut problems),
-            authenticator: take(Authenticator::read(variables), &mut problems),
+            kafka,
+            exposure: Exposure {
+                weakness: weakness(server_tls.as_ref(), authenticator.as_ref()),
+                allowed: take(Insecure::allowed(variables), &mut problems),
+            },
+            server_tls,
+            authenticator,
             calls_max: take(variables.parse("GRPC_CALLS_MAX"), &mut problems),
             calls_per_second_max: take(variables.parse("GRPC_CALLS_PER_SECOND_MAX"), &mut problems),
         };

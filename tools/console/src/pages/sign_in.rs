@@ -1,7 +1,8 @@
 //! Signing in and out.
 
 use axum::response::{IntoResponse as _, Redirect, Response};
-use tercet_client::{call, failure::Failure, remote::Remote};
+use futures::{FutureExt as _, future::select_ok};
+use tercet_client::{admin::Remotes, call, failure::Failure, remote::Remote, service::Service};
 use tercet_contracts::current::{admin::v1::GetOverviewRequest, saga::v1::ListStuckGroupsRequest};
 
 use crate::{
@@ -10,32 +11,30 @@ use crate::{
     visit::Visit,
 };
 
+pub(crate) const PATH: &str = "/sign-in";
+
+/// The page for a visitor who needs a token, and has none that a service confirms.
+pub(crate) async fn refusal(visit: &Visit) -> Option<Page> {
+    if !visit.console.requires_token || visit.session.is_some() || visit.uri.path() == PATH {
+        return None;
+    }
+    let failure = if visit.has_token {
+        Some(verify(visit, &visit.remotes).await.err()?)
+    } else {
+        None
+    };
+    Some(Page::sign_in(visit.return_path(), failure))
+}
+
 /// The services verify the token, here and with every later call.
 pub(crate) async fn sign_in(visit: Visit) -> Response {
     let (token, next) = (
         token(visit.get("token").trim()),
         local_path(visit.get("next")),
     );
-    let remotes = visit.remotes_for(&token);
-    let (names, failures) = if visit.console.settings.has_only_sagas {
-        // This API does not say who calls. It records the token's own name with each action.
-        match call!(
-            remotes.order,
-            saga_admin_service.list_stuck_groups,
-            ListStuckGroupsRequest::default()
-        )
-        .await
-        {
-            Ok(_) => (vec!["operator".to_owned()], Vec::new()),
-            Err(failure) => (Vec::new(), vec![failure]),
-        }
-    } else {
-        remotes.ask_all(|_, remote| caller(remote)).await
-    };
-    let Some(name) = names.into_iter().find(|name| !name.is_empty()) else {
-        let off = || Failure::usage("the services have authentication off: no token is needed");
-        return Page::sign_in(next, Some(failures.into_iter().next().unwrap_or_else(off)))
-            .into_response();
+    let name = match verify(&visit, &visit.remotes_for(&token)).await {
+        Ok(name) => name,
+        Err(failure) => return Page::sign_in(next, Some(failure)).into_response(),
     };
     let id = visit.console.sessions.start(token, name);
     (
@@ -45,9 +44,39 @@ pub(crate) async fn sign_in(visit: Visit) -> Response {
         .into_response()
 }
 
-async fn caller(remote: &Remote) -> Result<Vec<String>, Failure> {
+/// Returns the operator's name, as soon as one service has verified the token of `remotes`.
+async fn verify(visit: &Visit, remotes: &Remotes) -> Result<String, Failure> {
+    if !visit.console.settings.has_only_sagas {
+        let names = Service::ALL.map(|service| caller(&remotes[service]).boxed());
+        return Ok(select_ok(names).await?.0);
+    }
+    // This API does not say who calls. It records the token's own name with each action.
+    read_sagas(&remotes.order).await?;
+    let anonymous = visit.remotes_for(&token(""));
+    match read_sagas(&anonymous.order).await {
+        Err(failure) if failure.has_reason("UNAUTHENTICATED") => Ok("operator".to_owned()),
+        Err(failure) => Err(failure),
+        Ok(()) => Err(authentication_off()),
+    }
+}
+
+async fn caller(remote: &Remote) -> Result<String, Failure> {
     let overview = call!(remote, admin.get_overview, GetOverviewRequest {}).await?;
-    Ok(vec![overview.caller])
+    let name = Some(overview.caller).filter(|name| !name.is_empty());
+    name.ok_or_else(authentication_off)
+}
+
+async fn read_sagas(remote: &Remote) -> Result<(), Failure> {
+    let request = ListStuckGroupsRequest::default();
+    call!(remote, saga_admin_service.list_stuck_groups, request).await?;
+    Ok(())
+}
+
+fn authentication_off() -> Failure {
+    Failure::usage(
+        "the services have authentication off, so no token can be verified; \
+         beyond the loopback, the console then needs AUTH_INSECURE=unauthenticated",
+    )
 }
 
 pub(crate) async fn sign_out(visit: Visit) -> Response {

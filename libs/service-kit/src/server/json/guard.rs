@@ -10,8 +10,9 @@ use crate::cross_site::{self, Sender, header};
 pub(super) struct Guard {
     /// Of the variables.
     prefix: String,
-    /// Empty allows every host, because the names under which a proxy or a cluster reaches the port are unknown.
     hosts: Vec<String>,
+    /// A page that rebinds its name has no token, so such a server needs no list of hosts.
+    pub(super) has_tokens: bool,
     /// Their pages may call the port.
     pub(super) origins: Vec<HeaderValue>,
 }
@@ -21,6 +22,7 @@ impl Guard {
         Ok(Self {
             prefix: prefix.to_owned(),
             hosts: list(variables, &format!("{prefix}_HOSTS"), cross_site::host_name)?,
+            has_tokens: false,
             origins: list(variables, &format!("{prefix}_CORS_ORIGINS"), origin)?,
         })
     }
@@ -32,7 +34,8 @@ impl Guard {
         headers: &HeaderMap,
     ) -> Result<(), (StatusCode, String)> {
         let prefix = &self.prefix;
-        if !self.hosts.is_empty() && !cross_site::is_known_host(headers, &self.hosts) {
+        let serves_any_host = self.has_tokens && self.hosts.is_empty();
+        if !serves_any_host && !cross_site::is_known_host(headers, &self.hosts) {
             let message = format!("unknown host name: add it to {prefix}_HOSTS");
             return Err((StatusCode::MISDIRECTED_REQUEST, message));
         }

@@ -37,6 +37,7 @@ use self::{
     transcoder::{Calls, Transcoder},
 };
 use super::{incoming, limits::Limits};
+use crate::access::Authenticator;
 
 /// Most load balancers keep an idle connection for a minute. If the server closed it first, a request could be lost.
 const IDLE_SECONDS: u32 = 75;
@@ -103,12 +104,12 @@ impl JsonApi {
         let routes = routes::read(descriptors, services).map_err(io::Error::other)?;
         let mut document = openapi::document(&routes, &self.headers);
         webhooks::describe(&mut document, &routes, &self.webhook_events);
-        let transcoder = Arc::new(Transcoder {
+        let transcoder = Transcoder {
             openapi: document.to_string(),
             errors: response::Errors::new(domain, self.statuses).map_err(io::Error::other)?,
             guard: self.guard.clone(),
             routes,
-        });
+        };
         tracing::info!(address = %listener.local_addr()?, "serving JSON");
         Ok(Listening {
             api: self,
@@ -128,10 +129,19 @@ fn idle_timeout(variables: &Variables, name: &str) -> Result<Duration, Invalid> 
 pub(super) struct Listening {
     api: JsonApi,
     listener: TcpListener,
-    transcoder: Arc<Transcoder>,
+    transcoder: Transcoder,
 }
 
 impl Listening {
+    pub(super) fn address(&self) -> SocketAddr {
+        self.api.address
+    }
+
+    /// Tells the guard whether the server takes tokens.
+    pub(super) fn guard_for(&mut self, authenticator: Option<&Authenticator>) {
+        self.transcoder.guard.has_tokens = authenticator.is_some_and(Authenticator::accepts_tokens);
+    }
+
     /// Accepts connections until `intake`. Each is a task of `tasks`, and ends after the request in progress.
     pub(super) async fn serve(
         self,
@@ -141,7 +151,7 @@ impl Listening {
         intake: CancellationToken,
         tasks: TaskTracker,
     ) {
-        let origins = self.api.guard.origins;
+        let (origins, transcoder) = (self.api.guard.origins, Arc::new(self.transcoder));
         let cors = (!origins.is_empty()).then(|| {
             CorsLayer::new()
                 .allow_origin(origins)
@@ -155,7 +165,7 @@ impl Listening {
                 sleep(incoming::ERROR_PAUSE).await;
                 continue;
             };
-            let (transcoder, calls) = (Arc::clone(&self.transcoder), calls.clone());
+            let (transcoder, calls) = (Arc::clone(&transcoder), calls.clone());
             let (client, health) = (connection.connect_info(), health.clone());
             let answer = move |request| {
                 let checked = health.answer(&request);

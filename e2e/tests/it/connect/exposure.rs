@@ -1,0 +1,158 @@
+//! No port listens beyond the loopback without authentication and TLS, unless `AUTH_INSECURE` allows it. The servers
+//! here listen on all addresses, and are called on the loopback.
+
+use std::{net::SocketAddr, time::Duration};
+
+use tercet_connect::Variables;
+use tercet_harness::stack::Part;
+use tercet_order_model::Service;
+use tercet_service_kit::{
+    server::{GrpcServer, ServeError, bind},
+    settings::Security,
+    shutdown::Shutdown,
+};
+use tercet_testbed::{local::free_port, postgres::TestDatabase};
+use tokio::{net::TcpStream, time::timeout};
+use tonic::Code;
+
+use super::{access, files::Files, scene::ORDER, tokens::Issuer};
+use crate::fixture::{self, Fixture, SOON};
+
+const INSECURE: &str = "AUTH_INSECURE";
+const NO_AUTHENTICATION: &str = "set AUTH_INSECURE=unauthenticated";
+const NO_TLS: &str = "set AUTH_INSECURE=plaintext-tokens";
+
+fn on_all_addresses(port: u16) -> SocketAddr {
+    ([0, 0, 0, 0], port).into()
+}
+
+impl Fixture {
+    /// Stops a part, and changes a variable for its next start.
+    async fn stop_and_set(&mut self, part: Part, name: &str, value: impl ToString) {
+        self.stack.terminate(part).await.unwrap();
+        let set = self
+            .stack
+            .set_variable(part, name, Some(&value.to_string()));
+        set.unwrap();
+    }
+
+    async fn assert_start_fails(&mut self, part: Part, insecure: Option<&str>, words: &str) {
+        self.stack.set_variable(part, INSECURE, insecure).unwrap();
+        std::fs::write(self.stack.log(part), "").unwrap();
+        self.stack.restart(part).await.unwrap_err();
+        let log = self.log_of(part);
+        assert!(log.contains(words), "{part}, {insecure:?}: {log}");
+        TcpStream::connect(self.stack.address(part))
+            .await
+            .unwrap_err();
+    }
+
+    async fn start_with_insecure(&mut self, part: Part, insecure: &str) {
+        let set = self.stack.set_variable(part, INSECURE, Some(insecure));
+        set.unwrap();
+        self.stack.restart(part).await.unwrap();
+    }
+}
+
+#[test]
+fn programs_without_authentication_stay_on_the_loopback_unless_allowed() {
+    fixture::run(async {
+        let mut fixture = Fixture::start("exposed", |options| options).await;
+        let services = Service::ALL.map(|it| (Part::of(it), it.variable("GRPC_ADDR")));
+        let simulator = (Part::Gateway, "GATEWAY_ADDR".to_owned());
+        for (part, variable) in services.into_iter().chain([simulator]) {
+            let address = on_all_addresses(fixture.stack.address(part).port());
+            fixture.stop_and_set(part, &variable, address).await;
+            for (insecure, words) in [
+                (None, NO_AUTHENTICATION),
+                (Some("plaintext-tokens"), NO_AUTHENTICATION),
+                (Some("true"), "is not one of unauthenticated"),
+            ] {
+                fixture.assert_start_fails(part, insecure, words).await;
+            }
+            fixture.start_with_insecure(part, "unauthenticated").await;
+        }
+        fixture.confirms_an_order().await;
+        fixture.close().await;
+    });
+}
+
+#[test]
+fn tokens_in_clear_text_need_a_choice_of_their_own() {
+    fixture::run(async {
+        let (mut fixture, _files, issuer) = access::start("exposed-tokens").await;
+        let address = on_all_addresses(fixture.stack.address(ORDER).port());
+        fixture
+            .stop_and_set(ORDER, "ORDER_GRPC_ADDR", address)
+            .await;
+        for insecure in [None, Some("unauthenticated")] {
+            fixture.assert_start_fails(ORDER, insecure, NO_TLS).await;
+        }
+        fixture.start_with_insecure(ORDER, "plaintext-tokens").await;
+        let method = "tercet.order.v1.OrderService/ListProducts";
+        let token = issuer.token("ada", "customer");
+        for (token, code) in [(None, Code::Unauthenticated), (Some(&*token), Code::Ok)] {
+            let status = access::call(&fixture, ORDER, method, token).await;
+            assert_eq!(status.code(), code, "{status:?}");
+        }
+        fixture.close().await;
+    });
+}
+
+#[test]
+fn json_port_is_checked_although_grpc_is_on_the_loopback() {
+    fixture::run(async {
+        let mut fixture = Fixture::start("exposed-json", |options| options).await;
+        let port = free_port();
+        let address = on_all_addresses(port);
+        fixture
+            .stop_and_set(ORDER, "ORDER_HTTP_ADDR", address)
+            .await;
+        let refusal = format!("cannot listen on {address}: beyond the loopback, anyone");
+        fixture.assert_start_fails(ORDER, None, &refusal).await;
+
+        fixture.start_with_insecure(ORDER, "unauthenticated").await;
+        let client = reqwest::Client::builder().no_proxy().build().unwrap();
+        let products = client.get(format!("http://127.0.0.1:{port}/v1/products"));
+        assert_eq!(products.send().await.unwrap().status(), 200);
+        fixture.close().await;
+    });
+}
+
+#[tokio::test]
+async fn sdk_service_without_authentication_stays_on_the_loopback() {
+    let database = TestDatabase::from_sql("empty", &[]).await;
+    let mut config = tercet_sdk::Config::new("desk", database.url(), "");
+    config.grpc_addr = on_all_addresses(free_port());
+    let started = tercet_sdk::Service::new(config).start().await;
+    let error = format!("{:?}", started.err().unwrap());
+    assert!(error.contains(NO_AUTHENTICATION), "{error}");
+}
+
+#[tokio::test]
+async fn tls_needs_tokens_or_a_required_client_certificate() {
+    let files = Files::new();
+    let tokens = (
+        "AUTH_JWKS_FILE",
+        files.write("jwks", &Issuer::es256().jwks()),
+    );
+    let clients = ("GRPC_TLS_CLIENT_CA_FILE", files.pem("ca"));
+    let optional = ("GRPC_TLS_REQUIRE_CLIENT_CERT", "false".to_owned());
+    for (more, may_listen) in [
+        (vec![], false),
+        (vec![clients.clone(), optional], false),
+        (vec![clients], true),
+        (vec![tokens], true),
+    ] {
+        let tls = ["GRPC_TLS_CERT_FILE", "GRPC_TLS_KEY_FILE"].map(|it| (it, files.pem("server")));
+        let variables: Variables = tls.into_iter().chain(more.clone()).collect();
+        let security = Security::read(&variables).unwrap();
+        let server = GrpcServer::new(tercet_contracts::ERRORS).security(security);
+        let (listener, _) = bind(on_all_addresses(0)).await.unwrap();
+        let shutdown = Shutdown::new(Duration::ZERO);
+        shutdown.intake().cancel();
+        let served = timeout(SOON, server.serve(listener, shutdown)).await;
+        let is_refused = matches!(served.unwrap(), Err(ServeError::Exposed(_)));
+        assert_eq!(is_refused, !may_listen, "{more:?}");
+    }
+}
