@@ -14,13 +14,14 @@ type Settings = Vec<(String, String)>;
 
 /// A provider, the claims of its customer `@`, and those of order-service.
 fn providers() -> [(&'static str, Value, Value); 7] {
+    // Users may choose their `preferred_username`, so both customers have the same.
     let keycloak = |name: &str, client: &str, role: &str| {
-        json!({ "aud": "tercet", "sub": format!("id-of-{name}"), "azp": client, "preferred_username": name,
+        json!({ "aud": "tercet", "sub": name, "azp": client, "preferred_username": "chosen",
             "realm_access": { "roles": [role] } })
     };
     let (customer, service) = (
         keycloak("@", "web", "customer"),
-        keycloak("service-account-order-service", "order-service", "service"),
+        keycloak("SERVICE_ACCOUNT_ID", "order-service", "service"),
     );
     let zitadel = "urn:zitadel:iam:org:project:roles";
     [

@@ -18,9 +18,12 @@ fn keycloak_provides_keys_and_tokens_across_a_key_rotation() {
         let example = files.example_in(
             "operate/access.md",
             "An identity provider",
-            &[("https://id.example.com", keycloak.url())],
+            &[
+                ("https://id.example.com", keycloak.url()),
+                ("SERVICE_ACCOUNT_ID", "id-of-order-service"),
+            ],
         );
-        let (servers, _) = example.split_at(4);
+        let (servers, _) = example.split_at(3);
         let fixture = Fixture::start("keycloak", |mut options| {
             for part in fixture::participants_then_order() {
                 for (name, value) in if part == ORDER { &example } else { servers } {
@@ -42,7 +45,7 @@ fn keycloak_provides_keys_and_tokens_across_a_key_rotation() {
                 "{client}: {arguments}: {code}: {output}"
             );
         };
-        let place = "order place --customer service-account-ada --watch MUG-STONE=1";
+        let place = "order place --customer id-of-ada --watch MUG-STONE=1";
         run("ada", "sesame", place, 4, "ORDER_RESTRICT_CUSTOMERS").await;
         run("ops", "sesame", place, 0, "CONFIRMED").await;
         run("ada", "sesame", "order list", 0, "CONFIRMED").await;
@@ -80,8 +83,8 @@ fn realm() -> Value {
             "protocolMappers": mappers })
     });
     let mut users = callers.map(|(id, role)| {
-        json!({ "username": format!("service-account-{id}"), "enabled": true, "serviceAccountClientId": id,
-            "realmRoles": [role] })
+        json!({ "id": format!("id-of-{id}"), "username": format!("service-account-{id}"), "enabled": true,
+            "serviceAccountClientId": id, "realmRoles": [role] })
     });
     users[1]["clientRoles"] = json!({ "realm-management": ["manage-realm"] });
     let roles = callers.map(|(_, role)| json!({ "name": role }));
