@@ -14,7 +14,7 @@ x-job: &job
   restart: "no"
   cap_drop: [ALL]
   environment:
-    TOPIC_PREFIX: ${TOPIC_PREFIX:-tercet}
+    TOPIC_PREFIX: ${TERCET_COMPOSE_TOPIC_PREFIX:-tercet}
     ORDER_DATABASE_URL: postgres://order-db/order
     PAYMENT_DATABASE_URL: postgres://payment-db/payment
     INVENTORY_DATABASE_URL: postgres://inventory-db/inventory

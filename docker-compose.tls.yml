@@ -20,6 +20,7 @@ x-server: &server
   GRPC_TLS_CERT_FILE: /tls/tls.crt
   GRPC_TLS_KEY_FILE: /tls/tls.key
   AUTH_JWKS_FILE: /tls/jwks.json
+  AUTH_INSECURE: ""
 
 # PostgreSQL requires a key that only it can read.
 x-postgres: &postgres
@@ -39,7 +40,6 @@ services:
     secrets: [service-token]
     environment:
       <<: *server
-      ORDER_RESTRICT_CUSTOMERS: "true"
       ORDER_PAYMENT_URL: https://payment-service:50052
       ORDER_INVENTORY_URL: https://inventory-service:50053
       TERCET_TOKEN_FILE: /run/secrets/service-token
@@ -57,6 +57,7 @@ services:
   console:
     volumes: *files
     environment:
+      AUTH_INSECURE: plaintext-tokens # from a browser on this machine
       GRPC_TLS_CA_FILE: /tls/ca.pem
       TERCET_ORDER_URL: https://order-service:50051
       TERCET_PAYMENT_URL: https://payment-service:50052

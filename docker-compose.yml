@@ -2,7 +2,7 @@
 #
 # Every port is bound to the loopback interface. A variable changes it: `ORDER_GRPC_PORT=60051 make up`.
 # The programs are built quickly, without optimisation. `export TERCET_PROFILE=release` gives the optimised ones.
-# The passwords are those of migrations/roles.sql, for local use only.
+# The passwords are those of migrations/roles.sql, and no call needs a credential: this is for local use only.
 name: tercet
 
 x-any: &any
@@ -40,9 +40,14 @@ x-traces: &traces
   # In milliseconds. With the default of five seconds, a new order's trace would at first lack some services.
   OTEL_BSP_SCHEDULE_DELAY: 500
 
+# A program must listen on all addresses of its container. Only the other containers and this machine reach those.
+x-open: &open
+  AUTH_INSECURE: unauthenticated
+
 x-kafka: &kafka
   KAFKA_BROKERS: kafka:9092
-  TOPIC_PREFIX: ${TOPIC_PREFIX:-tercet}
+  # Not the shell's TOPIC_PREFIX, which may be that of the demo or of another system.
+  TOPIC_PREFIX: ${TERCET_COMPOSE_TOPIC_PREFIX:-tercet}
   TERCET_TAKE_OVER_TOPICS: ${TERCET_TAKE_OVER_TOPICS:-false}
 
 x-postgres: &postgres
@@ -74,7 +79,7 @@ services:
       ORDER_PAYMENT_URL: http://payment-service:50052
       ORDER_INVENTORY_URL: http://inventory-service:50053
       ORDER_SEED_DEMO: "true"
-      <<: [*kafka, *traces]
+      <<: [*open, *kafka, *traces]
     ports:
       - 127.0.0.1:${ORDER_GRPC_PORT:-50051}:50051
       - 127.0.0.1:${ORDER_ADMIN_PORT:-9101}:9101
@@ -95,7 +100,7 @@ services:
       PAYMENT_GATEWAY_URL: http://gateway-sim:8090
       PAYMENT_WEBHOOK_ADDR: 0.0.0.0:8091
       PAYMENT_WEBHOOK_SECRET: whsec_tercet
-      <<: [*kafka, *traces]
+      <<: [*open, *kafka, *traces]
     ports:
       - 127.0.0.1:${PAYMENT_GRPC_PORT:-50052}:50052
       - 127.0.0.1:${PAYMENT_ADMIN_PORT:-9102}:9102
@@ -113,7 +118,7 @@ services:
       INVENTORY_DATABASE_URL: postgres://inventory_service:inventory_service@inventory-db/inventory
       INVENTORY_MIGRATE_URL: postgres://inventory_owner:inventory_owner@inventory-db/inventory
       INVENTORY_SEED_DEMO: "true"
-      <<: [*kafka, *traces]
+      <<: [*open, *kafka, *traces]
     ports:
       - 127.0.0.1:${INVENTORY_GRPC_PORT:-50053}:50053
       - 127.0.0.1:${INVENTORY_ADMIN_PORT:-9103}:9103
@@ -132,6 +137,7 @@ services:
       TERCET_PAYMENT_URL: http://payment-service:50052
       TERCET_INVENTORY_URL: http://inventory-service:50053
       TERCET_JAEGER_URL: http://localhost:${JAEGER_PORT:-16686}
+      <<: *open
     ports:
       - 127.0.0.1:${CONSOLE_PORT:-8080}:8080
     healthcheck: { <<: *health, test: [CMD, tercet, console, healthcheck] }
@@ -148,7 +154,7 @@ services:
       GATEWAY_DATA_DIR: /var/lib/gateway-sim
       GATEWAY_WEBHOOK_URL: http://payment-service:8091/webhooks/card-processor
       GATEWAY_WEBHOOK_SECRET: whsec_tercet
-      <<: *traces
+      <<: [*open, *traces]
     ports:
       - 127.0.0.1:${PAYMENT_GATEWAY_PORT:-8090}:8090
     volumes:

@@ -5,7 +5,10 @@ use std::{collections::BTreeSet, fs};
 use serde_yaml_ng::Value;
 use tercet_operator::service::Service;
 
-use crate::layers::root;
+use crate::{
+    fixture::{self, Fixture},
+    layers::root,
+};
 
 /// Its services, with anchors merged.
 pub(super) fn services() -> Vec<(String, Value)> {
@@ -103,6 +106,39 @@ fn no_variable_is_required() {
         let (variable, _) = variable.split_once('}').unwrap();
         let default = variable.split_once(":-").map(|(_, default)| default);
         assert!(default.is_some_and(|it| !it.is_empty()), "{variable}");
+    }
+}
+
+/// After the demo's `source` line, the shell has the variables of another system.
+#[test]
+fn no_variable_of_the_demo_is_taken_from_the_shell() {
+    fixture::run(async {
+        let fixture = Fixture::start("compose-shell", |options| options).await;
+        let exported = [fixture.stack.endpoints(), fixture.service_urls()].concat();
+        assert!(exported.iter().any(|(name, _)| name == "TOPIC_PREFIX"));
+        for file in ["", ".tls", ".debezium"].map(|it| format!("docker-compose{it}.yml")) {
+            let text = fs::read_to_string(root().join(&file)).unwrap();
+            for (name, _) in &exported {
+                let is_read =
+                    text.contains(&format!("${{{name}")) || text.contains(&format!("${name}"));
+                assert!(!is_read, "{file} reads {name}");
+            }
+        }
+        fixture.close().await;
+    });
+}
+
+#[test]
+fn every_program_on_all_addresses_has_the_choice() {
+    for (name, service) in services() {
+        let variables = &service["environment"];
+        let mut values = variables
+            .as_mapping()
+            .into_iter()
+            .flat_map(|it| it.values());
+        let listens = values.any(|it| it.as_str().is_some_and(|it| it.starts_with("0.0.0.0:")));
+        let choice = variables["AUTH_INSECURE"].as_str();
+        assert_eq!(choice, listens.then_some("unauthenticated"), "{name}");
     }
 }
 
