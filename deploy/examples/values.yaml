@@ -6,33 +6,42 @@ image:
 kafka:
   brokers: kafka-kafka-bootstrap:9093
 
+# Each Secret NAME-tls has a certificate, for example from cert-manager. docs/operate/deploy.md lists their names.
+grpcScheme: https
+
 env:
   PGSSLMODE: verify-full
   KAFKA_SECURITY_PROTOCOL: SASL_SSL
   KAFKA_SASL_MECHANISM: SCRAM-SHA-512
   KAFKA_SASL_USERNAME: tercet
   AUTH_OIDC_ISSUER: https://login.example.com/realms/shop
-  # A customer owns the orders with this name, so it must be theirs alone: see docs/operate/access.md.
-  AUTH_JWT_NAME_CLAIM: preferred_username
   AUTH_JWT_ROLES_CLAIM: realm_access.roles
-  AUTH_ORCHESTRATOR: service-account-order-service
+  # The id of the service account of the client order-service, which is the `sub` of its tokens.
+  AUTH_ORCHESTRATOR: SERVICE_ACCOUNT_ID
 files:
   PGSSLROOTCERT: { secret: postgres-ca, key: ca.crt }
   KAFKA_SSL_CA_LOCATION: { secret: kafka-cluster-ca-cert, key: ca.crt }
   KAFKA_SASL_PASSWORD_FILE: { secret: tercet, key: password }
+  GRPC_TLS_CA_FILE: { secret: tercet-ca, key: ca.crt }
 
 order:
   env:
     TERCET_OAUTH_CLIENT_ID: order-service
-    # Without it, a customer can order without the shop's shipping costs and taxes.
-    ORDER_RESTRICT_CUSTOMERS: "true"
-    # Without it, a customer can cancel any order that the warehouse has not reported.
-    ORDER_CUSTOMER_CANCEL_HOURS: "1"
   files:
     TERCET_OAUTH_CLIENT_SECRET_FILE: { secret: tercet-oauth, key: order-service }
+    GRPC_TLS_CERT_FILE: { secret: tercet-order-tls, key: tls.crt }
+    GRPC_TLS_KEY_FILE: { secret: tercet-order-tls, key: tls.key }
   autoscaling: { enabled: true }
 
+inventory:
+  files:
+    GRPC_TLS_CERT_FILE: { secret: tercet-inventory-tls, key: tls.crt }
+    GRPC_TLS_KEY_FILE: { secret: tercet-inventory-tls, key: tls.key }
+
 payment:
+  files:
+    GRPC_TLS_CERT_FILE: { secret: tercet-payment-tls, key: tls.crt }
+    GRPC_TLS_KEY_FILE: { secret: tercet-payment-tls, key: tls.key }
   processor:
     readKey: { secret: tercet-stripe, key: read-key }
   webhooks:
@@ -41,7 +50,15 @@ payment:
 
 console:
   pathPrefix: /tercet
-  ingress: { enabled: true, host: admin.example.com, tlsSecret: admin-tls }
+  files:
+    CONSOLE_TLS_CERT_FILE: { secret: admin-tls, key: tls.crt }
+    CONSOLE_TLS_KEY_FILE: { secret: admin-tls, key: tls.key }
+  ingress:
+    enabled: true
+    host: admin.example.com
+    tlsSecret: admin-tls
+    # Each ingress controller has its own way to say that the pod speaks HTTPS.
+    annotations: { nginx.ingress.kubernetes.io/backend-protocol: HTTPS }
 
 schedules:
   pushgatewayUrl: http://pushgateway.monitoring:9091
@@ -56,7 +73,6 @@ test:
     TERCET_OAUTH_CLIENT_SECRET_FILE: { secret: tercet-oauth, key: shop }
 
 networkPolicy:
-  enabled: true
   shopFrom:
     - podSelector: { matchLabels: { app.kubernetes.io/name: shop } }
   ingressFrom:

@@ -1,7 +1,7 @@
 # Four customers who order again and again, and repeat no call. A line for each order: its milliseconds, and its ending.
 apiVersion: v1
 kind: Pod
-metadata: { name: customers }
+metadata: { name: customers, labels: { app.kubernetes.io/name: shop } }
 spec:
   enableServiceLinks: false
   restartPolicy: Never

@@ -76,15 +76,15 @@ await_orders() {
   await "$1 orders" has_more_orders $(($(wc -l <"$work/orders") + $1))
 }
 
-# judge CHANGE [LIMIT]: prints a row for the orders since the last one.
+# judge CHANGE: prints a row for the orders since the last one.
 judge() {
   await "the pods" is_settled
   await_orders 40
-  tail -n +$((counted + 1)) "$work/orders" | awk -v change="$1" -v limit="${2-$milliseconds_max}" '
+  tail -n +$((counted + 1)) "$work/orders" | awk -v change="$1" -v limit=$milliseconds_max '
     $2 != "CONFIRMED" { failed++; print > "/dev/stderr" }
     $1 > slowest { slowest = $1 }
     END {
-      is_bad = failed || (limit && slowest > limit)
+      is_bad = failed || slowest > limit
       printf "%-44s %6d %6d %6.1f s  %s\n", change, NR, failed, slowest / 1000, is_bad ? "FAILED" : "ok"
       exit is_bad
     }' || status=1
@@ -136,8 +136,7 @@ trap finish EXIT
 printf '%-44s %6s %6s %8s\n' change orders failed slowest
 judge "install the last release"
 deploy current 1
-# The released services hand nothing over when they leave.
-judge "upgrade from it (no time limit)" ""
+judge "upgrade from it"
 deploy current 3
 judge "1 to 3 replicas"
 shares payment 9102

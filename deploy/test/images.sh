@@ -8,7 +8,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
-released=d52e932
+released=bbbda490
 prefix=${1:?usage: images.sh PREFIX [LOADER…]}
 loader=("${@:2}")
 source=$(mktemp -d)

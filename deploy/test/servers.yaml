@@ -59,6 +59,7 @@ spec:
       command: [gateway-sim]
       env:
         - { name: GATEWAY_ADDR, value: "[::]:8090" }
+        - { name: AUTH_INSECURE, value: unauthenticated }
         - { name: GATEWAY_DATA_DIR, value: /var/lib/gateway-sim }
       resources: { requests: { cpu: 50m } }
       readinessProbe: { tcpSocket: { port: 8090 }, periodSeconds: 2 }

@@ -18,11 +18,12 @@ kafka:
     create: true
     # So many instances of order-service can share the outcomes.
     partitions: 3
-    # 0: a safe value for the number of brokers.
+    # 0: the default of `tercet topic create`; see docs/operate/connect.md.
     replicas: 0
     minInSyncReplicas: 0
 
 # Variables for every program, by name; docs/operate/connect.md and docs/operate/access.md list them.
+# The chart needs a choice of who gets in: AUTH_OIDC_ISSUER with TLS, or AUTH_INSECURE. See docs/operate/deploy.md.
 env: {}
 # Keys of Secrets, mounted as files for every program. Each variable gets its file's path:
 #   KAFKA_SASL_PASSWORD_FILE: {secret: kafka-user, key: password}
@@ -145,14 +146,15 @@ test:
   files: {}
 
 # Admits only the callers of each port. Each list has NetworkPolicy peers; an empty one admits nobody.
+# The lists have no default, because a forgotten one would cut off its callers without an error.
 networkPolicy:
-  enabled: false
-  # To order-service, by gRPC and JSON.
-  shopFrom: []
-  # To the console and the webhooks, such as the ingress controller.
-  ingressFrom: []
-  # To the metrics.
-  monitoringFrom: []
+  enabled: true
+  # To order-service, by gRPC and JSON. Required.
+  # shopFrom: [{ podSelector: { matchLabels: { app.kubernetes.io/name: shop } } }]
+  # To the console and the webhooks, such as the ingress controller. Required with webhooks or the console's Ingress.
+  # ingressFrom: []
+  # To the metrics. Required with prometheus.podMonitor or prometheus.rules.
+  # monitoringFrom: []
 
 # Objects of the Prometheus Operator.
 prometheus:

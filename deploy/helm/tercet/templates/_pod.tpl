@@ -101,6 +101,10 @@ env:
   OUTBOX_PUBLISHER: {{ $own.outboxPublisher }}
   {{- if eq $service "order" }}
   ORDER_HTTP_ADDR: "[::]:8081"
+  {{- if not (include "tercet.access" . | fromYaml).hasTokens }}
+  {{- $name := print (include "tercet.name" $root) "-order" }}{{ $long := print $name "." $root.Release.Namespace }}
+  ORDER_HTTP_HOSTS: {{ $name }},{{ $long }},{{ $long }}.svc,{{ $long }}.svc.cluster.local
+  {{- end }}
   {{- range $participant, $ports := omit $all "order" }}
   ORDER_{{ upper $participant }}_URL: {{ $root.Values.grpcScheme }}://{{ include "tercet.name" $root }}-{{ $participant }}-pods:{{ $ports.grpc }}
   {{- end }}

@@ -1,5 +1,5 @@
 {{- define "tercet.console.container" -}}
-{{- $isHttps := hasKey .Values.console.files "CONSOLE_TLS_CERT_FILE" }}
+{{- $isHttps := (include "tercet.access" (list . "console") | fromYaml).hasTls }}
 {{- $probe := dict "httpGet" (dict "path" "/healthz" "port" "http" "scheme" (ternary "HTTPS" "HTTP" $isHttps)) "timeoutSeconds" 5 -}}
 command: [tercet, console]
 ports: [{ name: http, containerPort: 8080 }]
@@ -9,6 +9,7 @@ readinessProbe: {{ toJson (set $probe "periodSeconds" 2) }}
 
 {{- with .Values.console }}
 {{- if .enabled }}
+{{- include "tercet.console.checkAccess" $ }}
 {{- $name := print (include "tercet.name" $) "-console" }}
 {{- $env := include "tercet.urls" $ | fromYaml }}
 {{- $_ := set $env "CONSOLE_ADDR" "[::]:8080" }}

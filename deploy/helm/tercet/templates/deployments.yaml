@@ -33,6 +33,7 @@ topologySpreadConstraints:
 {{- end }}
 
 {{- range $service, $ports := include "tercet.services" . | fromYaml }}
+{{- include "tercet.service.checkAccess" (list $ $service) }}
 {{- $own := get $.Values $service }}
 {{- $name := printf "%s-%s" (include "tercet.name" $) $service }}
 {{- $it := dict "root" $ "component" $service "service" $service "ports" $ports "own" $own }}

@@ -29,10 +29,12 @@ spec:
 {{- with .Values.console }}
 {{- if and .enabled .ingress.enabled }}
 {{- range $service, $_ := include "tercet.services" $ | fromYaml }}
-{{- $own := get $.Values $service }}
-{{- if not (keys $.Values.env $.Values.files $own.env $own.files | join " " | regexMatch `\bAUTH_(JWKS|OIDC)_`) }}
+{{- if not (include "tercet.access" (list $ $service) | fromYaml).hasTokens }}
 {{- fail (printf "console.ingress would make every visitor an operator: %s-service has no authentication. Set AUTH_OIDC_ISSUER in env; see docs/operate/access.md" $service) }}
 {{- end }}
+{{- end }}
+{{- if not (or .ingress.tlsSecret (eq (include "tercet.access" (list $ "console") | fromYaml).allowed "plaintext-tokens")) }}
+{{- fail "console.ingress would get tokens in clear text. Set console.ingress.tlsSecret, or console.env.AUTH_INSECURE=plaintext-tokens if the ingress controller has a certificate of its own" }}
 {{- end }}
 {{- include "tercet.ingress" (list $ .ingress "console" "http" (.pathPrefix | default "/")) }}
 {{- end }}

@@ -1,5 +1,16 @@
 {{- if .Values.networkPolicy.enabled }}
 {{- $policy := .Values.networkPolicy }}
+{{- $required := dict "shopFrom" "order-service" }}
+{{- if or .Values.payment.webhooks.enabled (and .Values.console.enabled .Values.console.ingress.enabled) }}
+{{- $_ := set $required "ingressFrom" "the console and the webhooks" }}
+{{- end }}
+{{- if or .Values.prometheus.podMonitor .Values.prometheus.rules }}{{ $_ := set $required "monitoringFrom" "the metrics" }}{{ end }}
+{{- range $list, $target := $required }}
+{{- if not (hasKey $policy $list) }}
+{{- fail (printf "networkPolicy.%s must list the NetworkPolicy peers that may reach %s, or be [] for nobody; see docs/operate/deploy.md" $list $target) }}
+{{- end }}
+{{- end }}
+{{- $policy = merge (deepCopy $policy) (dict "ingressFrom" list "monitoringFrom" list) }}
 {{- $release := dict "app.kubernetes.io/name" "tercet" "app.kubernetes.io/instance" .Release.Name }}
 {{- $callers := dict "key" "app.kubernetes.io/component" "operator" "In" "values" (list "order" "console" "toolbox" "test") }}
 {{- $ours := list (dict "podSelector" (dict "matchLabels" $release "matchExpressions" (list $callers))) }}
