@@ -5,7 +5,7 @@ use sqlx::{AssertSqlSafe, SqlSafeStr as _};
 use tercet_contracts::order::v1::order::State;
 use tercet_harness::stack::Part;
 use tercet_order_model::Service;
-use tercet_service_kit::database::{MigrateMode, migrate};
+use tercet_service_kit::database::{Error, MigrateMode, migrate};
 
 use crate::{
     fixture::{self, Fixture, participants_then_order},
@@ -14,6 +14,12 @@ use crate::{
 
 const NO_VARIABLES: &[(&str, &str)] = &[];
 const NEXT: i64 = 9_001;
+/// The last migration of the newest release that would drop or misread data: 0.1.12 for orders, otherwise 0.1.10.
+const TOO_OLD: [(Service, i64); 3] = [
+    (Service::Order, 33),
+    (Service::Payment, 27),
+    (Service::Inventory, 15),
+];
 
 /// Migrates as a release with further migrations. Each states its oldest program; `None` is this one.
 async fn upgrade(fixture: &Fixture, further: &[Option<i64>]) {
@@ -39,11 +45,52 @@ async fn upgrade(fixture: &Fixture, further: &[Option<i64>]) {
     }
 }
 
+/// Checks the schema as a release whose migrations end with `last`.
+async fn start_release(fixture: &Fixture, service: Service, last: i64) -> Result<(), Error> {
+    let all = Migrator::new(root().join(format!("migrations/{service}"))).await;
+    let all = all.unwrap();
+    let known = all.iter().filter(|it| it.version <= last).cloned();
+    let release = Migrator::with_migrations(known.collect());
+    let url = &fixture.stack.databases()[service].owner_url;
+    loop {
+        match migrate(url, &release, MigrateMode::Only).await {
+            Err(error) if error.is_transient() => {}
+            result => return result,
+        }
+    }
+}
+
 async fn confirmed_order(fixture: &Fixture) -> String {
     let order = fixture.api.place("pm_card_visa", &[("MUG-STONE", 1)]).await;
     let order = fixture.api.ended(&order.order_id).await;
     assert_eq!(order.state(), State::Confirmed);
     order.order_id
+}
+
+#[test]
+fn release_that_would_drop_newer_data_refuses_to_start() {
+    fixture::run(async {
+        let fixture = Fixture::start("rollback-refused", |options| options).await;
+        for (service, last) in TOO_OLD {
+            let refused = start_release(&fixture, service, last).await;
+            let is_refused = matches!(refused, Err(Error::SchemaNewer { .. }));
+            assert!(is_refused, "{service}: {refused:?}");
+        }
+
+        // The way back that docs/operate/deploy.md gives, and the return from it.
+        let page = std::fs::read_to_string(root().join("docs/operate/deploy.md")).unwrap();
+        let statements = page
+            .lines()
+            .filter(|it| it.starts_with("UPDATE schema_compatibility"));
+        let mut starts = Vec::new();
+        for statement in statements {
+            let update = sqlx::raw_sql(AssertSqlSafe(statement.to_owned()));
+            update.execute(&fixture.pools.order).await.unwrap();
+            starts.push(start_release(&fixture, Service::Order, 33).await.is_ok());
+        }
+        assert_eq!(starts, [true, false]);
+        fixture.close().await;
+    });
 }
 
 #[test]
