@@ -99,8 +99,11 @@ CREATE TABLE tercet_abandoned (
 );
 CREATE INDEX ON tercet_abandoned (untold, saga_id, step) WHERE untold IS NOT NULL;";
 
+const OLDEST_PROGRAM: &str = "-- Oldest program: schema 15
+-- Changes nothing. Older programs would ignore the decisions and the abandoned steps.";
+
 /// Append only: the position is the version.
-pub(crate) const LIBRARIES: [&str; 15] = [
+pub(crate) const LIBRARIES: [&str; 16] = [
     tercet_outbox::SCHEMA,
     tercet_outbox::debezium::SCHEMA,
     tercet_inbox::INBOX_SCHEMA,
@@ -116,6 +119,7 @@ pub(crate) const LIBRARIES: [&str; 15] = [
     GRANTED,
     DECISIONS,
     ABANDONED,
+    OLDEST_PROGRAM,
 ];
 pub(crate) const FIRST_OWN_VERSION: i64 = 1001;
 

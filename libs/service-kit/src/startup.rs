@@ -140,6 +140,10 @@ impl Startup {
         let runs_trials = database::runs_trials(variables).map_err(std::io::Error::other)?;
         let outbox_mode =
             crate::settings::outbox::mode(variables).map_err(std::io::Error::other)?;
+        if let Some(address) = grpc {
+            let checked = security.exposure.check(address);
+            checked.map_err(std::io::Error::other)?;
+        }
         let grpc = grpc.map(Reserved::new).transpose()?;
         let readiness = Readiness::new([DATABASE, GRPC]);
         let mut tasks = Tasks::new(shutdown.clone());

@@ -122,7 +122,8 @@ tercet_service_kit::service_settings! {
     #[arg(long, env = "ORDER_HTTP_ADDR")]
     pub http_addr: Option<String>,
 
-    /// The host names of that address beside localhost and IP addresses, separated by commas. Without it, any.
+    /// The host names of that address beside localhost and IP addresses, separated by commas. With tokens,
+    /// the default is any.
     #[arg(long, env = "ORDER_HTTP_HOSTS")]
     pub http_hosts: Option<String>,
 

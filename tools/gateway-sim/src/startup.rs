@@ -2,6 +2,8 @@
 
 use std::{io, net::SocketAddr, time::Duration};
 
+use tercet_connect::Variables;
+use tercet_service_kit::access::Insecure;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
@@ -28,6 +30,9 @@ pub enum StartError {
         #[source]
         source: io::Error,
     },
+    /// The address is beyond the loopback, and `AUTH_INSECURE` does not allow that.
+    #[error(transparent)]
+    Exposed(io::Error),
     /// The data folder cannot be used, or another simulator is using it.
     #[error("cannot open the data folder {folder}")]
     Store {
@@ -50,6 +55,13 @@ pub struct Application {
     webhooks: WebhookSettings,
 }
 
+/// The simulator takes any test key, and its routes below `/sim` take none.
+pub(crate) fn check_exposure(address: SocketAddr) -> io::Result<()> {
+    let allowed = Insecure::allowed(&Variables::from_env()).map_err(io::Error::other)?;
+    let checked = Insecure::Unauthenticated.check(address, allowed);
+    checked.map_err(io::Error::other)
+}
+
 /// Opens the store and the port.
 pub async fn build(settings: Settings) -> Result<Application, StartError> {
     let (store, writer) =
@@ -57,6 +69,7 @@ pub async fn build(settings: Settings) -> Result<Application, StartError> {
             folder: settings.data_dir.display().to_string(),
             source: source.into(),
         })?;
+    check_exposure(settings.addr).map_err(StartError::Exposed)?;
     let bound = tercet_service_kit::server::bind(settings.addr).await;
     let (listener, addr) = bound.map_err(|error| StartError::Listen {
         addr: settings.addr,

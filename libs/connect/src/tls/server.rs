@@ -9,7 +9,10 @@ use crate::{Invalid, Reloading, Variables};
 
 /// A server's certificate, and the CAs of its clients. Rotated files apply to new connections.
 #[derive(Debug, Clone)]
-pub struct ServerTls(Reloading<ServerConfig>);
+pub struct ServerTls {
+    config: Reloading<ServerConfig>,
+    requires_client_certificate: bool,
+}
 
 impl ServerTls {
     /// Reads `{prefix}_CERT_FILE`, `_KEY_FILE`, `_CLIENT_CA_FILE` and `_REQUIRE_CLIENT_CERT`. `None`: no TLS.
@@ -39,6 +42,7 @@ impl ServerTls {
                 None => Ok(None),
             };
         };
+        let requires_client_certificate = clients.is_some() && is_required != Some(false);
         let files: Vec<_> = identity.iter().chain(&clients).cloned().collect();
         let config = Reloading::new(files, move || {
             let provider = pem::provider(&certificate)?;
@@ -62,11 +66,19 @@ impl ServerTls {
             config.alpn_protocols = vec![protocol.into()];
             Ok(config)
         })?;
-        Ok(Some(Self(config)))
+        Ok(Some(Self {
+            config,
+            requires_client_certificate,
+        }))
     }
 
     /// The configuration for the next connection.
     pub fn config(&self) -> Arc<ServerConfig> {
-        self.0.get()
+        self.config.get()
+    }
+
+    /// Whether a client without a certificate of the client CA is refused.
+    pub fn requires_client_certificate(&self) -> bool {
+        self.requires_client_certificate
     }
 }

@@ -8,7 +8,6 @@ use sqlx::{
     postgres::{PgConnectOptions, PgPoolOptions},
 };
 use tercet_client::{remote::Remote, service::Service};
-use tercet_connect::Variables;
 use time::OffsetDateTime;
 
 use super::{
@@ -21,8 +20,6 @@ const LONG_RESERVATION: Part = Part::Order(0);
 const SHORT_RESERVATION: Part = Part::Order(1);
 const SHORT_RESERVATION_SECONDS: &str = "3";
 const SHORT_CHALLENGE_SECONDS: &str = "2";
-
-const HTTP_HOSTS: &str = "ORDER_HTTP_HOSTS";
 
 const CONNECTIONS_MAX: u32 = 4;
 
@@ -60,9 +57,6 @@ pub(super) fn options(mut options: StackOptions, reservations: &mut Reservations
         }
     }
     let http_port = reservations.reserve(ports::HTTP);
-    // The demo has no tokens, so without a list any web page could read its orders by DNS rebinding.
-    let variables = Variables::from_env();
-    let hosts = variables.get(HTTP_HOSTS).unwrap_or("localhost");
     options
         .with_order_instances(2)
         .with_timings(Timings {
@@ -75,7 +69,6 @@ pub(super) fn options(mut options: StackOptions, reservations: &mut Reservations
             HTTP_ADDR,
             &format!("127.0.0.1:{http_port}"),
         )
-        .with_variable(LONG_RESERVATION, HTTP_HOSTS, hosts)
         .with_variable(
             SHORT_RESERVATION,
             "ORDER_CHALLENGE_SECONDS",

@@ -1,0 +1,4 @@
+-- Oldest program: schema 39
+--
+-- Changes nothing. Release 0.1.12 works on this schema, but would drop the packer of a claimed order, and delete the
+-- undelivered webhooks that later releases keep. Its running instances continue, so a rolling upgrade works.
