@@ -383,7 +383,7 @@ impl Service {
         options.concurrency_max = Limits::default().items_max;
         options.batch_max = options.concurrency_max;
         options.membership = Some(membership);
-        crate::retention::set_inbox(&mut options, startup);
+        retention::set_inbox(&mut options, startup);
         options.kafka = startup.security.kafka.clone();
         let consumer = Consumer::new(options, pool.clone(), Outcomes(engine.clone()));
         let consumer = consumer.leave_group_on_shutdown();

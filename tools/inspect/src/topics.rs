@@ -178,14 +178,19 @@ async fn create_once(
             layout.partitions,
             TopicReplication::Fixed(replicas.into()),
         );
-        let created = create(&admin, topic.set(MIN_INSYNC_REPLICAS, &in_sync), options()).await;
+        let created =
+            request_topic(&admin, topic.set(MIN_INSYNC_REPLICAS, &in_sync), options()).await;
         created.with_context(|| what(name, &replicas))?;
     }
     Ok(())
 }
 
 /// A topic that exists is no error.
-async fn create(admin: &Admin, topic: NewTopic<'_>, options: AdminOptions) -> KafkaResult<()> {
+async fn request_topic(
+    admin: &Admin,
+    topic: NewTopic<'_>,
+    options: AdminOptions,
+) -> KafkaResult<()> {
     match admin.create_topics([&topic], &options).await?.pop() {
         None | Some(Ok(_) | Err((_, RDKafkaErrorCode::TopicAlreadyExists))) => Ok(()),
         Some(Err((_, code))) => Err(KafkaError::AdminOp(code)),
@@ -195,7 +200,7 @@ async fn create(admin: &Admin, topic: NewTopic<'_>, options: AdminOptions) -> Ka
 /// Asks whether Kafka would create the topic with so many replicas.
 async fn validate(admin: &Admin, name: &str, replicas: i32) -> KafkaResult<()> {
     let topic = NewTopic::new(name, 1, TopicReplication::Fixed(replicas));
-    match create(admin, topic, options().validate_only(true)).await {
+    match request_topic(admin, topic, options().validate_only(true)).await {
         // A policy may refuse this request for another reason than the number of brokers.
         Err(KafkaError::AdminOp(RDKafkaErrorCode::PolicyViolation)) => Ok(()),
         result => result,

@@ -129,8 +129,7 @@ fn customers_share_the_open_connections_and_the_limit_is_named() {
             "CREATE ROLE other LOGIN PASSWORD 'other'",
         )
         .await;
-        let other_url =
-            postgres::url_of(server.url(), "postgres", Some("other")).unwrap();
+        let other_url = postgres::url_of(server.url(), "postgres", Some("other")).unwrap();
         let mut taken = Vec::new();
         while let Ok(one) = PgConnection::connect(&other_url).await {
             taken.push(one);

@@ -111,10 +111,7 @@ async fn discarded_record_gets_a_stand_in() {
         },
     );
     let unchosen = quarantine::discard(&mut conn, record.event_id, "Discarded", why).await;
-    assert!(matches!(
-        unchosen,
-        Err(tercet_outbox::Error::NotJson { .. })
-    ));
+    assert!(matches!(unchosen, Err(Error::NotJson { .. })));
     quarantine::replace_record(&mut conn, record.event_id, "Discarded", why)
         .await
         .unwrap();
