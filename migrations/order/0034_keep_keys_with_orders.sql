@@ -13,14 +13,14 @@ ALTER TABLE idempotency_keys
 
 -- A response is JSON that begins with {"order":{"id":". Parsing all of it would be slower, and could fail in a
 -- database that is not in UTF-8.
-CREATE FUNCTION idempotency_order_id(response bytea) RETURNS uuid
+CREATE OR REPLACE FUNCTION idempotency_order_id(response bytea) RETURNS uuid
 LANGUAGE sql IMMUTABLE AS $$
     SELECT CASE WHEN substring(response FOR 16) = '{"order":{"id":"'::bytea
                 THEN encode(substring(response FROM 17 FOR 36), 'escape')::uuid END
 $$;
 
 -- A trigger, because a replica of an earlier release gives its keys one day, and deletes those that have expired.
-CREATE FUNCTION idempotency_keep() RETURNS trigger
+CREATE OR REPLACE FUNCTION idempotency_keep() RETURNS trigger
 LANGUAGE plpgsql AS $$
 BEGIN
     NEW.order_id := idempotency_order_id(NEW.response);
@@ -33,7 +33,7 @@ CREATE TRIGGER answered BEFORE UPDATE OF response ON idempotency_keys FOR EACH R
 -- Keys are stored under the caller's name, which changes when authentication is turned on or names callers by another
 -- claim. The same key with the same customer, card and basket is a repeat under any name. Its claim gets a copy of the
 -- first response, and so inserts no row of its own.
-CREATE FUNCTION idempotency_find_repeat() RETURNS trigger
+CREATE OR REPLACE FUNCTION idempotency_find_repeat() RETURNS trigger
 LANGUAGE plpgsql SET enable_seqscan = off AS $$
 DECLARE
     earlier idempotency_keys;

@@ -6,7 +6,7 @@ ALTER TABLE webhook_endpoints ADD COLUMN event_types text[] NOT NULL DEFAULT '{}
 
 -- Retention skips the events that the webhooks are not known to have read, so that they can still be published again.
 -- This holds for the purge of every release, none of which deletes an event of the last day.
-CREATE FUNCTION webhook_keep_unread() RETURNS trigger
+CREATE OR REPLACE FUNCTION webhook_keep_unread() RETURNS trigger
 LANGUAGE plpgsql AS $$
 BEGIN
     RETURN CASE WHEN OLD.id > (SELECT checked_id FROM webhook_check) THEN NULL ELSE OLD END;

@@ -1,9 +1,5 @@
 //! A database on a new server marks itself if it has lost events, and in no other case.
 
-use nix::{
-    sys::signal::{Signal, kill},
-    unistd::Pid,
-};
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
 use tercet_contracts::order::v1::{Order, order::State};
 use tercet_model::{
@@ -14,6 +10,7 @@ use tercet_order_model::Service;
 use tercet_testbed::{
     eventually, kafka, local::LocalPostgres, network_proxy::NetworkProxy, postgres,
 };
+use tokio::process::Command;
 
 use super::{
     moves::Moving,
@@ -62,8 +59,9 @@ impl Moving {
 
     async fn restart_server(&mut self) {
         let server = self.server.as_mut().unwrap();
-        let pid = Pid::from_raw(server.pid().try_into().unwrap());
-        kill(pid, Signal::SIGINT).unwrap();
+        let mut stop = Command::new("kill");
+        let stopped = stop.args(["-INT", &server.pid().to_string()]).status();
+        assert!(stopped.await.unwrap().success());
         server.wait_for_exit().await.unwrap();
         server.resume().await.unwrap();
     }

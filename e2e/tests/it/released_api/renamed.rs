@@ -234,7 +234,7 @@ async fn created_topics_have_twelve_partitions() {
     use tercet_testbed::{eventually, kafka};
 
     let (brokers, prefix) = (kafka::brokers(), kafka::unique("released"));
-    let _ = (&brokers, &prefix);
+    topics::create(&brokers, &prefix).await.unwrap();
     let consumer: BaseConsumer = rdkafka::ClientConfig::new()
         .set("bootstrap.servers", &brokers)
         .create()

@@ -89,7 +89,7 @@ impl LostEvents {
             return Ok(Progress::Ended);
         }
         if Installation::read(&mut connection).await?.is_restored {
-            return self.save(&mut connection, &server, None).await;
+            return save(self.pause, &mut connection, &server, None).await;
         }
         // A copy under a new prefix is compared with its original's topic.
         let topic = used_topic(&mut connection, &self.topic).await?;
@@ -104,10 +104,10 @@ impl LostEvents {
                 return Ok(Progress::Unchecked);
             }
             tracing::warn!("PostgreSQL server changed, continuing unchecked until Kafka answers");
-            return self.save(connection, &server, Some(changed_at)).await;
+            return save(self.pause, connection, &server, Some(changed_at)).await;
         };
         if let Some(lost) = latest_lost(connection, &events).await? {
-            return self.mark(connection, &server, lost).await;
+            return mark(self.pause, connection, &server, lost).await;
         }
         let is_proven = server.now > changed_at + LATE_EVENTS_WITHIN
             && has_event_since(connection, changed_at).await?;
@@ -115,7 +115,7 @@ impl LostEvents {
             return Ok(Progress::Comparing);
         }
         let changed_at = (!is_proven).then_some(changed_at);
-        self.save(connection, &server, changed_at).await
+        save(self.pause, connection, &server, changed_at).await
     }
 
     /// Returns when the change was noticed, by the server's clock and by ours, and this installation's events around
@@ -161,47 +161,47 @@ impl LostEvents {
         let events = records.map(|records| records.iter().filter_map(own_event).collect());
         (changed_at, comparison.began, events)
     }
+}
 
-    async fn mark(
-        &self,
-        connection: &mut PgConnection,
-        server: &Server,
-        lost: &Published,
-    ) -> sqlx::Result<Progress> {
-        let mut tx = connection.begin().await?;
-        // Another instance may have been first, and a recovery may even have ended since.
-        let lock = sqlx::query("SELECT FROM installation FOR UPDATE");
-        lock.execute(&mut *tx).await?;
-        let is_marked = Installation::read(&mut tx).await?.is_restored;
-        let is_first = !is_marked && server.set_complete_until(&mut tx, lost.written_at).await?;
-        if is_first {
-            Installation::set_restored(&mut tx, true).await?;
-        }
-        let progress = self.save(&mut tx, server, None).await?;
-        tx.commit().await?;
-        if is_first {
-            let format = time::format_description::well_known::Rfc3339;
-            tracing::error!(
-                aggregate_id = lost.aggregate_id,
-                version = lost.version,
-                since = server.complete_until.format(&format).ok(),
-                "database marked as restored: its topic has events that its outbox lacks"
-            );
-        }
-        Ok(progress)
+async fn mark(
+    pause: &'static str,
+    connection: &mut PgConnection,
+    server: &Server,
+    lost: &Published,
+) -> sqlx::Result<Progress> {
+    let mut tx = connection.begin().await?;
+    // Another instance may have been first, and a recovery may even have ended since.
+    let lock = sqlx::query("SELECT FROM installation FOR UPDATE");
+    lock.execute(&mut *tx).await?;
+    let is_marked = Installation::read(&mut tx).await?.is_restored;
+    let is_first = !is_marked && server.set_complete_until(&mut tx, lost.written_at).await?;
+    if is_first {
+        Installation::set_restored(&mut tx, true).await?;
     }
+    let progress = save(pause, &mut tx, server, None).await?;
+    tx.commit().await?;
+    if is_first {
+        let format = time::format_description::well_known::Rfc3339;
+        tracing::error!(
+            aggregate_id = lost.aggregate_id,
+            version = lost.version,
+            since = server.complete_until.format(&format).ok(),
+            "database marked as restored: its topic has events that its outbox lacks"
+        );
+    }
+    Ok(progress)
+}
 
-    /// Pauses the work of a marked database in the transaction that ends the wait for the check.
-    async fn save(
-        &self,
-        connection: &mut PgConnection,
-        server: &Server,
-        changed_at: Option<OffsetDateTime>,
-    ) -> sqlx::Result<Progress> {
-        let mut tx = connection.begin().await?;
-        Installation::pause_if_restored(&mut tx, self.pause).await?;
-        server.set_checked(&mut tx, changed_at).await?;
-        tx.commit().await?;
-        Ok(changed_at.map_or(Progress::Ended, |_| Progress::Comparing))
-    }
+/// Pauses the work of a marked database in the transaction that ends the wait for the check.
+async fn save(
+    pause: &'static str,
+    connection: &mut PgConnection,
+    server: &Server,
+    changed_at: Option<OffsetDateTime>,
+) -> sqlx::Result<Progress> {
+    let mut tx = connection.begin().await?;
+    Installation::pause_if_restored(&mut tx, pause).await?;
+    server.set_checked(&mut tx, changed_at).await?;
+    tx.commit().await?;
+    Ok(changed_at.map_or(Progress::Ended, |_| Progress::Comparing))
 }
