@@ -69,7 +69,7 @@ cases! {
     webhook_loops_are_named_until_repaired: [
         (Order, "outbox_events", Everything, &["webhook-events"]),
         (Order, "webhook_deliveries", EverythingWithOrder, &["webhook-delivery", "inbox-message"]),
-        (Order, "webhook_check", Deletes, &["webhook-upkeep"]),
+        (Order, "webhook_check", Everything, &["webhook-upkeep"]),
     ]
     payment_loops_are_named_until_repaired: [
         (Payment, "processor_event_cursor", Everything, &["processor-poll", "challenge-poll"]),
