@@ -217,6 +217,29 @@ fn tail_prints_everything_once_across_a_restart() {
     });
 }
 
+#[test]
+#[ignore = "slow: make test-all"]
+fn topic_that_was_created_again_is_read_from_its_beginning() {
+    fixture::run(async {
+        let mut fixture = Fixture::start("history-new-topic", |options| options).await;
+        let order = Uuid::now_v7().to_string();
+        publish(&fixture, &order, &["1", "2"], &[]).await;
+        becomes(&fixture, &order, "V1 V2").await;
+        fixture.stack.terminate(ORDER).await.unwrap();
+
+        let (brokers, prefix) = (fixture.stack.brokers(), fixture.stack.topic_prefix());
+        tercet_inspect::topics::delete(brokers, prefix)
+            .await
+            .unwrap();
+        let (exit, output) = fixture.tercet("topic create", &JSON).await;
+        assert_eq!(exit, 0, "{output}");
+        publish(&fixture, &order, &["3", "4", "5"], &[]).await;
+        fixture.stack.restart(ORDER).await.unwrap();
+        becomes(&fixture, &order, "V1 V2 V3 V4 V5").await;
+        fixture.remove().await;
+    });
+}
+
 /// Waits until `tercet order history` lists events of these types.
 async fn becomes(fixture: &Fixture, order: &str, types: &str) -> Vec<Value> {
     eventually(types, SOON, async || {

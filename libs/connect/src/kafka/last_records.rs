@@ -153,7 +153,13 @@ fn read(
             Some(Err(KafkaError::PartitionEOF(partition))) => drop(unread.remove(&partition)),
             Some(Err(KafkaError::MessageConsumption(
                 RDKafkaErrorCode::TopicAuthorizationFailed,
-            ))) => break,
+            ))) => {
+                tracing::warn!(
+                    topic,
+                    "restores and copies are not detected: allow Read on the topic"
+                );
+                break;
+            }
             _ => {}
         }
     }

@@ -28,7 +28,7 @@ const METADATA_TIMEOUT: Duration = Duration::from_secs(5);
 /// Several times an order with the most lines.
 const PAYLOAD_BYTES_MAX: usize = 32 * 1024;
 
-/// The next offset by `topic/partition`.
+/// The next offset by `topic/partition`, and the timestamp of the record before it by `topic/partition/at`.
 pub(crate) type Offsets = BTreeMap<String, i64>;
 
 #[derive(Debug, Default)]
@@ -87,12 +87,12 @@ impl TopicReader {
         let partitions = self.partitions(&consumer)?;
         let mut assignment = TopicPartitionList::new();
         for (topic, partition) in &partitions {
-            let offset = offsets.get(&format!("{topic}/{partition}"));
-            assignment.add_partition_offset(
-                topic,
-                *partition,
-                offset.map_or(Offset::Beginning, |offset| Offset::Offset(*offset)),
-            )?;
+            // The last record is read again, because it shows whether this is still the same topic.
+            let start = match offsets.get(&format!("{topic}/{partition}")) {
+                Some(next @ 1..) => Offset::Offset(next - 1),
+                _ => Offset::Beginning,
+            };
+            assignment.add_partition_offset(topic, *partition, start)?;
         }
         consumer.assign(&assignment)?;
         loop {
@@ -134,13 +134,23 @@ impl TopicReader {
         while batch.records < BATCH_RECORDS_MAX
             && let Some(left) = until.checked_duration_since(Instant::now())
         {
-            if let Some(message) = consumer.poll(left).transpose()? {
+            let Some(message) = consumer.poll(left).transpose()? else {
+                continue;
+            };
+            let (topic, partition) = (message.topic(), message.partition());
+            let (next, at) = (
+                format!("{topic}/{partition}"),
+                format!("{topic}/{partition}/at"),
+            );
+            let time = message.timestamp().to_millis().unwrap_or_default();
+            if offsets.get(&next) != Some(&(message.offset() + 1)) {
                 batch.records += 1;
                 batch.events.extend(self.event(&message));
-                offsets.insert(
-                    format!("{}/{}", message.topic(), message.partition()),
-                    message.offset() + 1,
-                );
+                offsets.extend([(next, message.offset() + 1), (at, time)]);
+            } else if offsets.get(&at).is_some_and(|stored| *stored != time) {
+                // The topic was created again, and has grown beyond the stored offset.
+                offsets.insert(next, 0);
+                consumer.seek(topic, partition, Offset::Beginning, METADATA_TIMEOUT)?;
             }
         }
         batch.offsets.clone_from(offsets);
