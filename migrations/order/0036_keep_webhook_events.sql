@@ -1,7 +1,7 @@
 -- Oldest program: schema 33
 --
 -- Every instance queues an event for every endpoint that wants it, also for one that its own settings do not name yet.
--- The list is empty once the endpoint is renamed or an operator has discarded it.
+-- The list is empty once an operator has discarded the endpoint, or moved its events to another.
 ALTER TABLE webhook_endpoints ADD COLUMN event_types text[] NOT NULL DEFAULT '{}';
 
 -- Retention skips the events that the webhooks are not known to have read, so that they can still be published again.

@@ -1,9 +1,5 @@
 -- Oldest program: schema 33
 --
--- `pg_restore --clean` of an earlier release's dump leaves them behind.
-DROP TABLE IF EXISTS installation_server;
-DROP FUNCTION IF EXISTS installation_account CASCADE;
-
 -- One row. A promoted standby and the snapshot of a disk keep all ids, so only the topic shows that they lack changes.
 -- These are no columns of `installation`, because logical replication would overwrite its mark with each update.
 CREATE TABLE installation_server (

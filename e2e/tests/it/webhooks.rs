@@ -297,7 +297,10 @@ fn renamed_endpoint_loses_neither_queued_nor_unread_events() {
         }
         fixture.stack.restart(ORDER).await.unwrap();
 
-        listed(&fixture, "shop", 2, |delivery| {
+        // Its name may only be missing by mistake, so it gets the unread events too.
+        let are_queued = "SELECT count(*) = 4 FROM webhook_deliveries WHERE endpoint = 'shop'";
+        holds(&fixture, are_queued).await;
+        listed(&fixture, "shop", 4, |delivery| {
             delivery["error"].to_string().contains("endpoint removed")
         })
         .await;
@@ -309,7 +312,7 @@ fn renamed_endpoint_loses_neither_queued_nor_unread_events() {
             "webhook resend store --from shop --reason renamed",
         )
         .await;
-        assert_eq!(moved["count"], 2);
+        assert_eq!(moved["count"], 4);
         assert_eq!(shop.has_all(&fixture, "").await, 4);
         metric_shows_undelivered(&fixture, false).await;
         fixture.close().await;

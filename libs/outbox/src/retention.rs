@@ -14,7 +14,8 @@ const BATCH: i64 = 1_000;
 /// it has confirmed.
 ///
 /// Reads in the order of row numbers and stops at the first batch with a newer event. So it needs no
-/// further index, and does not read the events that it keeps.
+/// further index, and does not read the events that it keeps. It also stops at a batch of which a trigger keeps all, or
+/// which another purge has just deleted.
 pub async fn purge(pool: &PgPool, keep: Duration) -> Result<u64, Error> {
     let mut after = 0_i64;
     let mut purged = 0_u64;
@@ -30,15 +31,16 @@ pub async fn purge(pool: &PgPool, keep: Duration) -> Result<u64, Error> {
                  SELECT id, created_at < now() - make_interval(secs => $2)
                             AND id <= coalesce(({confirmed_id}), id) AS old
                    FROM outbox_events WHERE id > $1 ORDER BY id LIMIT $3
-             ), gone AS (
+             ), published AS (
                  -- Without joins, for which the planner may read a whole table for each batch.
-                 DELETE FROM outbox_events WHERE id = ANY (ARRAY(
-                     SELECT id FROM batch
-                      WHERE batch.old AND (SELECT id FROM outbox_pending AS p WHERE p.id = batch.id) IS NULL))
-                 RETURNING 1
+                 SELECT id FROM batch
+                  WHERE batch.old AND (SELECT id FROM outbox_pending AS p WHERE p.id = batch.id) IS NULL
+             ), gone AS (
+                 DELETE FROM outbox_events WHERE id = ANY (ARRAY(SELECT id FROM published)) RETURNING 1
              )
              SELECT (SELECT count(*) FROM gone) AS gone, (SELECT max(id) FROM batch) AS last,
-                    (SELECT bool_and(old) AND count(*) = $3 FROM batch) AS more"
+                    (SELECT bool_and(old) AND count(*) = $3 FROM batch)
+                        AND (EXISTS (SELECT FROM gone) OR NOT EXISTS (SELECT FROM published)) AS more"
         )))
         .bind(after)
         .bind(keep.as_secs_f64())

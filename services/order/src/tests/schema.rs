@@ -45,6 +45,9 @@ async fn keys_of_an_earlier_release_live_as_long_as_their_orders() {
     let pool = database.pool();
     MIGRATOR.run_to(33, pool).await.unwrap();
     store_expired_key(pool, "before the upgrade").await;
+    store_expired_key(pool, "archived").await;
+    let archive = sqlx::query("DELETE FROM orders WHERE id = md5('archived')::uuid");
+    archive.execute(pool).await.unwrap();
     MIGRATOR.run(pool).await.unwrap();
     store_expired_key(pool, "during the rollout").await;
     assert_eq!(tercet_idempotency::purge(pool).await.unwrap(), 0);

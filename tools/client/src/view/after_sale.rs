@@ -48,7 +48,7 @@ view! {
         order_id: String,
         attempts: i32,
         error: String,
-        /// `None` if it was given up.
+        /// `None` if its retries have ended.
         next_attempt_time: Option<String> = timestamp(it.next_attempt_time),
     }
 }
@@ -147,7 +147,7 @@ impl Record for DeliveryView {
             (short_type(&self.event_type).to_owned(), Tone::Plain),
             (self.attempts.to_string(), Tone::Number),
             match self.next_attempt_time.as_deref() {
-                None => ("given up".to_owned(), Tone::Bad),
+                None => ("retries ended".to_owned(), Tone::Bad),
                 time => (clock(time), Tone::Dim),
             },
             (self.error.clone(), Tone::Plain),

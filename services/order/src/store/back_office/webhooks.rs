@@ -59,7 +59,8 @@ pub(crate) struct Resend {
 /// endpoint gets events, which may be one that this instance lacks.
 ///
 /// A new name that comes while another one goes may be a rename. It takes over the start time of the old name, because
-/// otherwise neither would get the events that the consumer has not read yet. The old name then gets no more events.
+/// otherwise neither would get the events that the consumer has not read yet.
+/// The old name still gets them, because it may only be missing by mistake.
 pub(crate) async fn register(
     pool: &PgPool,
     endpoints: &BTreeMap<&str, Vec<String>>,
@@ -68,7 +69,7 @@ pub(crate) async fn register(
         "WITH named AS (
              SELECT key AS name, ARRAY(SELECT jsonb_array_elements_text(value)) AS event_types FROM jsonb_each($1)),
          renamed AS (
-             UPDATE webhook_endpoints SET is_removed = true, event_types = '{}'
+             UPDATE webhook_endpoints SET is_removed = true
               WHERE NOT is_removed AND name NOT IN (SELECT name FROM named)
                 AND EXISTS (SELECT name FROM named EXCEPT SELECT name FROM webhook_endpoints) RETURNING since)
          INSERT INTO webhook_endpoints (name, event_types, since)
@@ -81,13 +82,10 @@ pub(crate) async fn register(
 }
 
 /// Flags the endpoints that are not among `named`. They still get their events: during a rollout, an old instance
-/// cannot tell a removed endpoint from a new one. Only one that is also disabled is gone for certain.
+/// cannot tell a removed endpoint from a new one.
 pub(crate) async fn flag_removed(pool: &PgPool, named: Vec<&str>) -> sqlx::Result<()> {
     let flag = sqlx::query(
-        "UPDATE webhook_endpoints
-            SET is_removed = NOT is_removed,
-                event_types = CASE WHEN is_disabled AND NOT is_removed THEN '{}' ELSE event_types END
-          WHERE is_removed <> (name <> ALL ($1::text[]))",
+        "UPDATE webhook_endpoints SET is_removed = NOT is_removed WHERE is_removed <> (name <> ALL ($1::text[]))",
     );
     durable(CRASH_POINT, flag.bind(named).execute(pool))
         .await
