@@ -14,9 +14,9 @@ releases=$(scripts/releases.sh)
 edited=$(git diff --name-only --no-renames --diff-filter=DM "${releases%% *}" -- 'migrations/*/*.sql')
 [ -z "$edited" ] || { echo "lint: a released migration cannot change; add a new one instead: $edited" >&2; exit 1; }
 for part in shellcheck python storefront; do scripts/setup.sh $part; done
-# The three that are left out are older than this check.
+# The two that are left out are older than this check.
 find .ci scripts deploy/test e2e/clients/run.sh -type f \( -name '*.sh' -o -path '.ci/*' \) \
-  ! -name compose ! -name setup.sh ! -name released_commands.sh -exec shellcheck {} +
+  ! -name compose ! -name setup.sh -exec shellcheck {} +
 if has go "gofmt, go vet and actionlint"; then
   for file in {tools/harness/dbos,e2e/clients/go}/main.go; do gofmt "$file" | diff -u "$file" -; done
   nice -n 19 go vet -C tools/harness/dbos .

@@ -24,6 +24,7 @@ const SUBJECTS: &[(&str, &[&str])] = &[
     ("database_trouble", &["libs/inbox", "libs/service-kit"]),
     ("dead_letters", &["libs/inbox", "services/order/src/app/back_office/dead_letters.rs", "services/order/src/grpc/back_office/dead_letters.rs"]),
     ("debezium", &["libs/outbox", "tools/inspect/src/debezium.rs", "tools/operator/src/commands/connector.rs"]),
+    ("demo", &["tools/harness/src/demo", "tools/stack"]),
     ("demo_keep", &["tools/harness", "tools/stack", "README.md", "docs/getting-started.md"]),
     ("doctor", &["tools/inspect/src/doctor", "tools/inspect/src/health", "libs/postgres-check", "libs/service-kit/src/database", "libs/statements"]),
     ("examples", &["libs"]),

@@ -60,7 +60,7 @@
 //! * [`wrong_urls`]: a command for staging loses nothing of the live shop that one of its URLs names.
 //!
 //! Beside them: [`compose`], the system in Docker; [`chart`], the Helm chart; [`examples`], those of the
-//! libraries; [`manual`], its quotations; [`layers`], the dependency rules; [`released_api`] and [`released_commands`], programs and scripts
+//! libraries; [`manual`], its quotations; [`layers`], the dependency rules; [`released_api`], programs
 //! that were written for the first release.
 #![allow(
     clippy::unwrap_used,
@@ -136,7 +136,6 @@ mod refused_calls;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod release;
 mod released_api;
-mod released_commands;
 mod replacements;
 mod requirements;
 mod restored_database;

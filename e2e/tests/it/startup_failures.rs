@@ -227,7 +227,7 @@ fn permanent_errors_end_the_process_immediately() {
             (
                 &database.service_url,
                 database.owner_url.replace("inventory_owner", "nobody"),
-                "role \"nobody\" does not exist",
+                "password authentication failed for user \"nobody\"",
             ),
             (
                 &database.service_url,

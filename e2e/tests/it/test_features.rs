@@ -42,7 +42,11 @@ fn one_package_has_the_features_of_the_workspace() {
         let all = crates(&format!("--workspace --edges {edges}"));
         for package in &packages {
             let own = crates(&format!("--package {package} --edges {edges}"));
-            if let Some(line) = own.difference(&all).find(|it| !it.starts_with("tercet-")) {
+            // `cargo tree` shows only one tempfile if both builds of it have the same features, and so only one getrandom.
+            let is_exempt = |line: &str| {
+                line.starts_with("tercet-") || (name_of(line) == "getrandom" && line.ends_with(' '))
+            };
+            if let Some(line) = own.difference(&all).find(|line| !is_exempt(line)) {
                 let wanted: Vec<_> = all
                     .iter()
                     .filter(|it| name_of(it) == name_of(line))

@@ -105,6 +105,7 @@ fn start_workers(
     let intake = startup.shutdown.intake();
 
     let app = App::new(pool, wake, settings.topic(), settings.reservation_ttl_max());
+    // Before the sweeper starts, which must expire nothing under the mark.
     app.expect_pause();
     let sweeper = run_sweeper(app.clone(), settings.sweep_interval(), intake);
     startup.tasks.spawn("sweeper", sweeper);

@@ -10,6 +10,7 @@ use tempfile::NamedTempFile;
 
 /// A folder that can be written.
 #[derive(Debug)]
+#[non_exhaustive]
 pub struct Folder(PathBuf);
 
 impl Folder {

@@ -209,8 +209,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a payment is claimed before its lease expires",
         file: "services/payment/src/store/payments/lease.rs",
-        before: "AND lease_until <= now()\n",
-        after: "",
+        before: "AND lease_until <= now() AND \"",
+        after: "AND \"",
         test: Unit("tests::advance_payment::payment_of_a_dead_worker_is_claimed_after_its_lease"),
     },
     Bug {

@@ -103,6 +103,7 @@ pub(super) fn tables_of(service: Service) -> BTreeSet<String> {
     let sql = migrations(service)
         .replace("RETURNS TABLE", "")
         .replace("TABLE %I", "")
+        .replace("OLD TABLE", "")
         .replace("IF EXISTS", "");
     words_after(&["TABLE"], &sql).map(str::to_owned).collect()
 }

@@ -3,6 +3,7 @@ use std::os::unix::fs::{PermissionsExt, chown};
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Command, ExitStatus};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
@@ -86,7 +87,7 @@ impl LocalPostgres {
         options: PostgresOptions,
         settings: &'static [&'static str],
     ) -> anyhow::Result<Self> {
-        let mut cluster = Cluster::create(options, random_password()?).await?;
+        let mut cluster = Cluster::create(options, password_of_this_process()?).await?;
         cluster.settings = settings;
         Self::of(cluster).await
     }
@@ -289,6 +290,13 @@ impl Cluster {
     fn data(&self) -> PathBuf {
         self.folder.path().join("data")
     }
+}
+
+/// All its servers have the same one, so that a test can move an address from one to another.
+fn password_of_this_process() -> anyhow::Result<String> {
+    static PASSWORD: OnceLock<String> = OnceLock::new();
+    let fresh = random_password()?;
+    Ok(PASSWORD.get_or_init(|| fresh).clone())
 }
 
 pub(crate) fn superuser_url(password: &str, port: u16) -> String {

@@ -26,6 +26,9 @@ const BATCH_MAX: i64 = 50;
 impl App {
     /// Expires one batch and returns its size.
     pub(crate) async fn expire_reservations(&self) -> Result<usize, Error> {
+        if self.is_marked().await? {
+            return Ok(0);
+        }
         let app = self.clone();
         owned(async move {
             if !reservations::is_any_expired(&app.pool).await? {

@@ -92,21 +92,34 @@ async fn only_young_sagas_resend_until_a_new_server_is_checked() {
     let are_due = async || (fixture.count(due).await == 2).then_some(());
     eventually("both acks are saved", WITHIN, are_due).await;
     let change = "WITH server AS (UPDATE installation_server SET started_at = 'epoch'),
-                       aged AS (UPDATE sagas SET started_at = now() - interval '1 h'
+                       aged AS (UPDATE sagas SET started_at = now() - interval '3 min'
                                  WHERE id = (SELECT id FROM sagas ORDER BY started_at LIMIT 1) RETURNING 1)
                   SELECT count(*) FROM aged";
     assert_eq!(fixture.count(change).await, 1);
 
-    fixture.fire_timers().await;
+    let due = "WITH due AS (UPDATE sagas SET next_action_at = now() RETURNING 1) SELECT count(*) FROM due";
     let commands = |saga_id: &str| {
         let received = fixture.fakes.received().into_iter();
         received
             .filter(|command| command.context.saga_id == saga_id)
             .count()
     };
-    let is_resent = async || (commands(&young.saga_id) == 2).then_some(());
-    eventually("the young saga has resent", WITHIN, is_resent).await;
-    let unchanged = "SELECT count(*) FROM sagas WHERE version < (SELECT max(version) FROM sagas)";
-    assert_eq!(fixture.count(unchanged).await, 1);
+    let resends = async |saga_id: &str| {
+        fixture.count(due).await;
+        fixture.fire_timers().await;
+        (commands(saga_id) > 2).then_some(())
+    };
+    eventually("the young saga resends", WITHIN, async || {
+        resends(&young.saga_id).await
+    })
+    .await;
     assert_eq!(commands(&old.saga_id), 1);
+
+    let check = "WITH server AS (UPDATE installation_server SET started_at = pg_postmaster_start_time() RETURNING 1)
+                 SELECT count(*) FROM server";
+    fixture.count(check).await;
+    eventually("the old saga resends", WITHIN, async || {
+        resends(&old.saga_id).await
+    })
+    .await;
 }

@@ -18,6 +18,7 @@ use tokio::{sync::watch, time::sleep};
 
 use crate::lost_events::{LostEvents, Progress};
 
+pub(crate) const CRASH_POINT: &str = "installation.pause";
 const READ_EVERY: Duration = Duration::from_secs(1);
 const MARKED: &str =
     "the database was restored, moved or copied; see tercet explain DatabaseMarked";
@@ -105,7 +106,7 @@ pub(crate) async fn open(
 async fn pause_work(pool: &PgPool, pause: &'static str) -> sqlx::Result<()> {
     let mut tx = pool.begin().await?;
     Installation::pause_if_restored(&mut tx, pause).await?;
-    durable("installation.pause", tx.commit()).await
+    durable(CRASH_POINT, tx.commit()).await
 }
 
 async fn store_topic(pool: &PgPool, topic: Option<&str>, takes_over: bool) -> sqlx::Result<()> {

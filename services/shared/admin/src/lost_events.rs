@@ -5,6 +5,7 @@ use std::time::Duration;
 use futures::{FutureExt as _, future::BoxFuture};
 use sqlx::{Connection as _, PgConnection, PgPool};
 use tercet_connect::kafka::{KafkaSettings, RecordHeaders};
+use tercet_crash_point::durable;
 use tercet_model::{
     installation::{HEADER, Installation},
     outbox::used_topic,
@@ -12,6 +13,8 @@ use tercet_model::{
 };
 use time::OffsetDateTime;
 use tokio::time::{Instant, timeout};
+
+use crate::installation::CRASH_POINT;
 
 /// Orders do not need Kafka, so a database on a new server waits no longer than this for its answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -82,9 +85,8 @@ impl LostEvents {
             // So what a copy has published long ago cannot mark this database at its next restart.
             let committed = server.now - TRANSACTION_MAX;
             if server.complete_until < committed - TRANSACTION_MAX {
-                server
-                    .set_complete_until(&mut connection, committed)
-                    .await?;
+                let advance = server.set_complete_until(&mut connection, committed);
+                durable(CRASH_POINT, advance).await?;
             }
             return Ok(Progress::Ended);
         }
@@ -179,7 +181,7 @@ async fn mark(
         Installation::set_restored(&mut tx, true).await?;
     }
     let progress = save(pause, &mut tx, server, None).await?;
-    tx.commit().await?;
+    durable(CRASH_POINT, tx.commit()).await?;
     if is_first {
         let format = time::format_description::well_known::Rfc3339;
         tracing::error!(
@@ -202,6 +204,6 @@ async fn save(
     let mut tx = connection.begin().await?;
     Installation::pause_if_restored(&mut tx, pause).await?;
     server.set_checked(&mut tx, changed_at).await?;
-    tx.commit().await?;
+    durable(CRASH_POINT, tx.commit()).await?;
     Ok(changed_at.map_or(Progress::Ended, |_| Progress::Comparing))
 }

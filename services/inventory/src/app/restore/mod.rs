@@ -29,6 +29,10 @@ impl App {
         Ok(paused.is_marked || paused.skus.iter().any(has_sku))
     }
 
+    pub(super) async fn is_marked(&self) -> Result<bool, Error> {
+        Ok(self.paused().await?.is_marked)
+    }
+
     pub(crate) async fn watch_restore(self, shutdown: CancellationToken) {
         let watch = repeat("restore-watch", READ_EVERY, || self.read_paused());
         shutdown.run_until_cancelled(watch).await;
