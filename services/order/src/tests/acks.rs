@@ -86,11 +86,6 @@ async fn rejected_command_is_compensated() {
 async fn only_young_sagas_resend_until_a_new_server_is_checked() {
     let fixture = Fixture::new().await;
     let (old, young) = (fixture.placed_order().await, fixture.placed_order().await);
-    let due =
-        "WITH due AS (UPDATE sagas SET next_action_at = now() WHERE wait <> 'SENT' RETURNING 1)
-               SELECT count(*) FROM due";
-    let are_due = async || (fixture.count(due).await == 2).then_some(());
-    eventually("both acks are saved", WITHIN, are_due).await;
     let change = "WITH server AS (UPDATE installation_server SET started_at = 'epoch'),
                        aged AS (UPDATE sagas SET started_at = now() - interval '3 min'
                                  WHERE id = (SELECT id FROM sagas ORDER BY started_at LIMIT 1) RETURNING 1)

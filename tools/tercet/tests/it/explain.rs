@@ -113,7 +113,7 @@ const BEFORE_A_CODE: [&str; 8] = [
 ];
 /// Variables, placeholders of options, and kinds of ids.
 #[rustfmt::skip]
-const NO_CODES: [&str; 19] = [
+const NO_CODES: [&str; 20] = [
     "PAYMENT_", "PAYMENT_GATEWAY_KEY", "TERCET_", "TERCET_ORCHESTRATOR_TOKEN", "INVENTORY_", "USER", "SCREAMING_SNAKE_CASE",
     "ORDER_ID", "SECONDS", "SERVICE", "TIME", "TOKEN", "EUR", "ORDER", "PAYMENT", "STOCK", "ORDER_", "MIGRATE_URL", "PREFIX",
     "FOLDER",
