@@ -9,7 +9,7 @@ DROP INDEX idempotency_keys_expires_at;
 CREATE UNIQUE INDEX IF NOT EXISTS idempotency_keys_by_key ON idempotency_keys (key, tenant, method);
 ALTER TABLE idempotency_keys
     DROP CONSTRAINT idempotency_keys_pkey,
-    ADD CONSTRAINT idempotency_keys_pkey PRIMARY KEY USING INDEX idempotency_keys_by_key;
+    ADD CONSTRAINT idempotency_keys_by_key PRIMARY KEY USING INDEX idempotency_keys_by_key;
 
 -- A response is JSON that begins with {"order":{"id":". Parsing all of it would be slower, and could fail in a
 -- database that is not in UTF-8.

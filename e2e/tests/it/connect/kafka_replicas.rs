@@ -102,6 +102,7 @@ fn topic_create_waits_for_the_clusters_default_replicas() {
             let metadata = client.fetch_metadata(None, SOON).unwrap();
             let topics = metadata.topics().iter();
             topics
+                .filter(|topic| !topic.name().starts_with("__"))
                 .map(|topic| topic.partitions()[0].replicas().len())
                 .collect::<Vec<_>>()
         };
