@@ -8,6 +8,8 @@ use crate::layers::root;
 
 /// A crate that is also built for macros and build scripts has two sets of features. The first query leaves those out.
 const EDGES: [&str; 2] = ["normal,dev,no-proc-macro", "normal,dev,build"];
+/// Both builds of tempfile have the same features, so `cargo tree` shows these dependencies for only one of them.
+const OF_TEMPFILE: [&str; 3] = ["getrandom", "once_cell", "rustix"];
 
 /// The lines of `cargo tree`: a crate's name, its version and its features.
 pub(crate) fn crates(arguments: &str) -> BTreeSet<String> {
@@ -42,9 +44,9 @@ fn one_package_has_the_features_of_the_workspace() {
         let all = crates(&format!("--workspace --edges {edges}"));
         for package in &packages {
             let own = crates(&format!("--package {package} --edges {edges}"));
-            // `cargo tree` shows only one tempfile if both builds of it have the same features, and so only one getrandom.
             let is_exempt = |line: &str| {
-                line.starts_with("tercet-") || (name_of(line) == "getrandom" && line.ends_with(' '))
+                let is_hidden = edges.ends_with("build") && OF_TEMPFILE.contains(&name_of(line));
+                line.starts_with("tercet-") || is_hidden
             };
             if let Some(line) = own.difference(&all).find(|line| !is_exempt(line)) {
                 let wanted: Vec<_> = all

@@ -313,7 +313,11 @@ fn renamed_endpoint_loses_neither_queued_nor_unread_events() {
         )
         .await;
         assert_eq!(moved["count"], 4);
-        assert_eq!(shop.has_all(&fixture, "").await, 4);
+        holds(&fixture, "SELECT count(*) = 0 FROM webhook_deliveries").await;
+        let orders = sqlx::query_scalar("SELECT id::text FROM orders");
+        let orders: Vec<String> = orders.fetch_all(&fixture.pools.order).await.unwrap();
+        let events = orders.iter().map(|order| shop.events_of(order).len());
+        assert_eq!(events.collect::<Vec<_>>(), [2, 2]);
         metric_shows_undelivered(&fixture, false).await;
         fixture.close().await;
     });

@@ -318,7 +318,10 @@ fn snapshot_that_has_joined_first_leaves_every_event_to_the_original() {
         orders.extend(moving.shop.sell(3).await);
         branch.assert_refused(&WITH_GROUP, "tercet detach").await;
         assert_each_has_only_its_own(&moving.shop, &[(&moving.shop, orders)]).await;
-        moving.shop.check_is(&services(), MARK_CHECK, true).await;
+        for (service, pool) in moving.shop.fixture.pools.iter() {
+            let original = Installation::read(&mut pool.acquire().await.unwrap()).await;
+            assert!(!original.unwrap().is_restored, "{service}");
+        }
         branch.stop().await;
         branch.fixture.remove().await;
         moving.shop.fixture.close().await;

@@ -281,7 +281,7 @@ fn partial_file_undoes_nothing_and_schema_of_an_earlier_release_is_undone() {
         // Up to 0.1.12, the rows stayed in the database.
         for line in ["detach --yes", "detach --undo --yes"] {
             for service in Service::ALL {
-                let file = files(&scene, &format!("{service}.")).remove(0);
+                let file = files(&scene, &format!("{service}.tercet_detached")).remove(0);
                 let load = ["--set=ON_ERROR_STOP=1", "--file", file.to_str().unwrap()];
                 client(&scene.staging, service, "psql", &load).await;
                 fs::remove_file(file).unwrap();
