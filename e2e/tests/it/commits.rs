@@ -31,7 +31,7 @@ const NOTE_COMMITS: &str = "
     BEGIN
         FOR name IN SELECT tablename FROM pg_tables
                      WHERE schemaname = 'public'
-                       AND tablename NOT IN ('noted', 'outbox_partitions', 'outbox_relays', 'installation')
+                       AND tablename NOT IN ('noted', 'outbox_partitions', 'outbox_relays', 'installation', 'installation_server')
                        AND tablename NOT LIKE 'order_history%'
         LOOP
             EXECUTE format('CREATE TRIGGER note AFTER INSERT OR UPDATE OR DELETE ON %I

@@ -14,10 +14,11 @@ use crate::fixture::{FINISHES_WITHIN, Fixture, program};
 pub(super) const SKU: &str = "E2E-ARCHIVE";
 
 /// They change without any order, have a retention of their own, or are deleted without a line in the file.
-const NOT_COMPARED: [&str; 7] = [
+const NOT_COMPARED: [&str; 8] = [
     "archived_",
     "idempotency_keys",
     "inbox_",
+    "installation_server",
     "order_history",
     "outbox_partitions",
     "outbox_relays",

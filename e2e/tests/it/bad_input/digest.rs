@@ -7,7 +7,8 @@ use sqlx::{AssertSqlSafe, PgPool};
 use crate::fixture::DatabasePools;
 
 /// Leases and counters of the relays and the consumer, and the read model. They change independently of any request.
-const OWN: [&str; 6] = [
+const OWN: [&str; 7] = [
+    "installation_server",
     "order_history",
     "order_history_reader",
     "outbox_partitions",
