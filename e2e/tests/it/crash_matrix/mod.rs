@@ -45,8 +45,8 @@ const AT_ITS_END: [&str; 6] = [
     "outbox.give_back.before",
     "outbox.give_back.after",
 ];
-/// Passed once in the life of a database, so no journey can be repeated with a crash there.
-const ONLY_ONCE: &str = "installation.topic";
+/// Passed once in the life of a database or of an old row, so no journey can be repeated with a crash there.
+const ONLY_ONCE: [&str; 2] = ["installation.topic", "inbox.purge"];
 /// The start of the points that need a connector. `debezium::switching` crashes at them.
 const WITH_DEBEZIUM: &str = "debezium.";
 
@@ -90,7 +90,8 @@ async fn crash_in_lane(lane: u64, lanes: u64) -> Table {
     fixture.remove().await;
     let never = matrix.points.difference(&matrix.passed);
     let never: Vec<&String> = never
-        .filter(|point| !point.starts_with(WITH_DEBEZIUM) && !point.starts_with(ONLY_ONCE))
+        .filter(|point| !point.starts_with(WITH_DEBEZIUM))
+        .filter(|point| !ONLY_ONCE.iter().any(|start| point.starts_with(start)))
         .collect();
     assert!(never.is_empty(), "no journey passes {never:?}");
     matrix.table
