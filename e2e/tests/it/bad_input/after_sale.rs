@@ -46,7 +46,7 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
             })
         )
         .none_of("packer", ["a\0", &long(65)], |request, bad| {
-            request.packer = bad.into()
+            request.packer = bad.into();
         })
         .done(),
         about_an_order!(
@@ -57,7 +57,7 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
             })
         )
         .none_of("packer", ["a\0", &long(65)], |request, bad| {
-            request.packer = bad.into()
+            request.packer = bad.into();
         })
         .done(),
         about_an_order!("ReportShipment", parcel)
@@ -210,7 +210,7 @@ pub(super) fn webhook_tables(known: &KnownData) -> Vec<MethodTable> {
             .done(),
         Table::new("tercet.order.v1.WebhookService/DiscardDeliveries", discard)
             .none_of("endpoint", ["", "nobody", "a\0b"], |request, bad| {
-                request.endpoint = bad.into()
+                request.endpoint = bad.into();
             })
             .done(),
     ]

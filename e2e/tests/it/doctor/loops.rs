@@ -209,6 +209,10 @@ fn due_row_that_nobody_takes_is_named() {
 
 async fn each_is_named_until_repaired(cases: &[Case]) {
     let mut fixture = start().await;
+    // The inbox's purge deletes nothing without it.
+    let old_row = "INSERT INTO inbox_messages VALUES ('webhooks', gen_random_uuid(), now() - interval '90 days')";
+    let inserted = sqlx::query(old_row).execute(&fixture.pools.order).await;
+    inserted.unwrap();
     for &case in cases {
         break_until_named(&mut fixture, case).await;
         repair(&fixture, case).await;

@@ -104,6 +104,8 @@ impl Batch {
                     options = options.with_variable(part, "AUTH_JWKS_FILE", &keys);
                 }
                 options = options.with_variable(Part::Order(0), "TERCET_TOKEN", &orchestrator);
+                options =
+                    options.with_variable(Part::Order(0), "ORDER_RESTRICT_CUSTOMERS", "false");
             }
             options = shop
                 .add_to(fixture::without_waiting_for_disks(options))

@@ -99,9 +99,13 @@ impl Clients {
     pub(super) async fn send<T: prost::Message + Default + 'static>(
         &self,
         (caller, name): (Caller, &str),
-        (method, request): (&str, Value),
+        (method, mut request): (&str, Value),
         key: Uuid,
     ) -> Result<T, String> {
+        // The token names the packer then, as it does for the claim that a parcel implies.
+        if let Some(fields) = request.as_object_mut().filter(|_| self.issuer.is_some()) {
+            fields.remove("packer");
+        }
         let (method, message) = encode(method, request);
         let api = method.parent_service();
         let package = api.package_name().split('.').nth(1).unwrap();

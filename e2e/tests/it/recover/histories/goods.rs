@@ -13,8 +13,17 @@ use crate::fixture::Fixture;
 
 impl Play {
     pub(super) async fn claim(&self, order: &Order) -> Result<pb::Order, String> {
-        let claimed: pb::ClaimOrderResponse = self.call(Op::Claim, Target::of(order)).await?;
-        Ok(claimed.order.unwrap())
+        let claim = async || self.call(Op::Claim, Target::of(order)).await;
+        let mut claimed: Result<pb::ClaimOrderResponse, String> = claim().await;
+        // A parcel without a credential has implied a claim without a name, which nobody can repeat.
+        if claimed
+            .as_ref()
+            .is_err_and(|reason| reason == "ORDER_CLAIMED")
+        {
+            self.tell(Op::Release, Target::of(order)).await;
+            claimed = claim().await;
+        }
+        Ok(claimed?.order.unwrap())
     }
 
     /// The warehouse keeps its claim until it has reported all that has left.
