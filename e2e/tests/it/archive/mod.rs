@@ -1,5 +1,6 @@
 //! `tercet archive` moves old rows into files, loses none, and keeps audit and reconciliation clean.
 
+mod keys;
 pub(crate) mod scene;
 
 use std::collections::BTreeSet;
