@@ -6,6 +6,7 @@ pub mod arguments;
 #[cfg(feature = "kafka")]
 mod compat;
 pub mod environment;
+mod exposure;
 #[cfg(feature = "grpc")]
 pub mod grpc;
 #[cfg(feature = "http")]
@@ -21,6 +22,7 @@ mod reloading;
 pub mod tls;
 mod variables;
 
+pub use exposure::{Exposed, Insecure};
 pub use reloading::{Reloading, Secret};
 pub use variables::{File, Invalid, Variables};
 

@@ -11,11 +11,8 @@ use axum::{
     routing::{get, post},
 };
 use tercet_client::{admin::Remotes, failure::Failure};
-use tercet_connect::{Variables, tls::ServerTls};
-use tercet_service_kit::{
-    access::Insecure,
-    server::{bind, http_listener},
-};
+use tercet_connect::{Insecure, Variables, tls::ServerTls};
+use tercet_service_kit::server::{bind, http_listener};
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 

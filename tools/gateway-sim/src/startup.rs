@@ -2,8 +2,7 @@
 
 use std::{io, net::SocketAddr, time::Duration};
 
-use tercet_connect::Variables;
-use tercet_service_kit::access::Insecure;
+use tercet_connect::{Insecure, Variables};
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 

@@ -3,7 +3,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nix::sys::socket::{setsockopt, sockopt::Ipv6V6Only};
-use tercet_connect::{Variables, tls::ServerTls};
+use tercet_connect::{Exposed, Insecure, Variables, tls::ServerTls};
 use tercet_grpc_status::ErrorDomain;
 use tokio::net::{TcpListener, TcpSocket};
 use tokio_util::task::TaskTracker;
@@ -21,7 +21,7 @@ use super::in_flight::InFlight;
 use super::incoming;
 use super::limits::Limits;
 use super::reflection;
-use crate::access::{Exposed, Insecure, Methods};
+use crate::access::Methods;
 use crate::admin_http::Readiness;
 use crate::database::DatabaseHealth;
 use crate::settings::{Exposure, Security};

@@ -3,9 +3,11 @@
 use std::net::SocketAddr;
 use std::num::{NonZeroU16, NonZeroU32};
 
-use tercet_connect::{Invalid, Variables, grpc::Credentials, kafka::KafkaSettings, tls::ServerTls};
+use tercet_connect::{
+    Exposed, Insecure, Invalid, Variables, grpc::Credentials, kafka::KafkaSettings, tls::ServerTls,
+};
 
-use crate::access::{Authenticator, Exposed, Insecure};
+use crate::access::Authenticator;
 
 /// How a service protects its server and connects to Kafka.
 #[derive(Debug, Clone, Default)]

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use tercet_connect::{Invalid, Variables};
+use crate::{Invalid, Variables};
 
 const INSECURE: &str = "AUTH_INSECURE";
 const UNAUTHENTICATED: &str = "unauthenticated";
