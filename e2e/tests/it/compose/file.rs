@@ -116,7 +116,8 @@ fn no_variable_of_the_demo_is_taken_from_the_shell() {
         let fixture = Fixture::start("compose-shell", |options| options).await;
         let exported = [fixture.stack.endpoints(), fixture.service_urls()].concat();
         assert!(exported.iter().any(|(name, _)| name == "TOPIC_PREFIX"));
-        for file in ["", ".tls", ".debezium"].map(|it| format!("docker-compose{it}.yml")) {
+        for file in ["", ".tls", ".debezium"].map(|overlay| format!("docker-compose{overlay}.yml"))
+        {
             let text = fs::read_to_string(root().join(&file)).unwrap();
             for (name, _) in &exported {
                 let is_read =
@@ -135,8 +136,8 @@ fn every_program_on_all_addresses_has_the_choice() {
         let mut values = variables
             .as_mapping()
             .into_iter()
-            .flat_map(|it| it.values());
-        let listens = values.any(|it| it.as_str().is_some_and(|it| it.starts_with("0.0.0.0:")));
+            .flat_map(|mapping| mapping.values().filter_map(Value::as_str));
+        let listens = values.any(|value| value.starts_with("0.0.0.0:"));
         let choice = variables["AUTH_INSECURE"].as_str();
         assert_eq!(choice, listens.then_some("unauthenticated"), "{name}");
     }

@@ -58,7 +58,8 @@ impl Fixture {
 fn programs_without_authentication_stay_on_the_loopback_unless_allowed() {
     fixture::run(async {
         let mut fixture = Fixture::start("exposed", |options| options).await;
-        let services = Service::ALL.map(|it| (Part::of(it), it.variable("GRPC_ADDR")));
+        let services =
+            Service::ALL.map(|service| (Part::of(service), service.variable("GRPC_ADDR")));
         let simulator = (Part::Gateway, "GATEWAY_ADDR".to_owned());
         for (part, variable) in services.into_iter().chain([simulator]) {
             let address = on_all_addresses(fixture.stack.address(part).port());
@@ -108,7 +109,7 @@ fn json_port_is_checked_although_grpc_is_on_the_loopback() {
         fixture
             .stop_and_set(ORDER, "ORDER_HTTP_ADDR", address)
             .await;
-        let refusal = format!("cannot listen on {address}: beyond the loopback, anyone");
+        let refusal = format!("ORDER_HTTP_ADDR: cannot listen on {address}: beyond the loopback");
         fixture.assert_start_fails(ORDER, None, &refusal).await;
 
         fixture.start_with_insecure(ORDER, "unauthenticated").await;
@@ -144,7 +145,8 @@ async fn tls_needs_tokens_or_a_required_client_certificate() {
         (vec![clients], true),
         (vec![tokens], true),
     ] {
-        let tls = ["GRPC_TLS_CERT_FILE", "GRPC_TLS_KEY_FILE"].map(|it| (it, files.pem("server")));
+        let tls =
+            ["GRPC_TLS_CERT_FILE", "GRPC_TLS_KEY_FILE"].map(|name| (name, files.pem("server")));
         let variables: Variables = tls.into_iter().chain(more.clone()).collect();
         let security = Security::read(&variables).unwrap();
         let server = GrpcServer::new(tercet_contracts::ERRORS).security(security);

@@ -37,7 +37,7 @@ use self::{
     transcoder::{Calls, Transcoder},
 };
 use super::{incoming, limits::Limits};
-use crate::access::Authenticator;
+use crate::{access::Authenticator, settings::Security};
 
 /// Most load balancers keep an idle connection for a minute. If the server closed it first, a request could be lost.
 const IDLE_SECONDS: u32 = 75;
@@ -58,15 +58,22 @@ pub struct JsonApi {
 
 impl JsonApi {
     /// Reads `{prefix}_ADDR`, `{prefix}_HOSTS`, `{prefix}_CORS_ORIGINS`, `{prefix}_IDLE_SECONDS` and the gRPC server's
-    /// TLS. `None` without an address.
+    /// TLS. `None` without an address. An address that `AUTH_INSECURE` does not allow is refused here, before a migration
+    /// has shut out the instances of the former release.
     pub fn read(variables: &Variables, prefix: &str) -> Result<Option<Self>, Invalid> {
         let name = format!("{prefix}_ADDR");
         let Some(text) = variables.get(&name) else {
             return Ok(None);
         };
         let invalid = format!("{text:?} is not an IP address and a port, such as 127.0.0.1:8081");
+        let address = text.parse().map_err(|_| Invalid::new(&name, invalid))?;
+        // The startup reports the problems of these settings.
+        if let Ok(security) = Security::read(variables) {
+            let checked = security.exposure.check(address);
+            checked.map_err(|exposed| Invalid::new(&name, exposed))?;
+        }
         Ok(Some(Self {
-            address: text.parse().map_err(|_| Invalid::new(&name, invalid))?,
+            address,
             tls: ServerTls::read(variables, "GRPC_TLS", "http/1.1")?,
             guard: Guard::read(variables, prefix)?,
             idle_timeout: idle_timeout(variables, &format!("{prefix}_IDLE_SECONDS"))?,
