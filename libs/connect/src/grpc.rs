@@ -1,6 +1,10 @@
 //! gRPC channels with TLS, and bearer tokens. A channel never uses an HTTP proxy.
 
-use std::{io, net::SocketAddr, time::Duration};
+use std::{
+    io,
+    net::{IpAddr, SocketAddr},
+    time::Duration,
+};
 
 use hyper_util::{client::legacy::connect::HttpConnector, rt::TokioIo};
 use secrecy::{ExposeSecret as _, SecretString};
@@ -13,7 +17,7 @@ use tonic::{
 use tower::{BoxError, ServiceExt as _, service_fn};
 
 use crate::{
-    Invalid, Secret, Variables,
+    Insecure, Invalid, Secret, Variables,
     oidc::ClientCredentials,
     tls::{ClientTls, Names},
 };
@@ -31,6 +35,8 @@ pub struct Credentials {
     pub tls: ClientTls,
     token: Option<Secret>,
     client: Option<ClientCredentials>,
+    /// Either value of `AUTH_INSECURE` says that the network is trusted.
+    insecure: Option<Insecure>,
 }
 
 impl Credentials {
@@ -55,6 +61,7 @@ impl Credentials {
             tls: ClientTls::read(variables, names(address))?,
             token,
             client,
+            insecure: Insecure::allowed(variables)?,
         })
     }
 
@@ -69,6 +76,30 @@ impl Credentials {
     /// The client credentials, if the token comes from a provider.
     pub fn client(&self) -> Option<&ClientCredentials> {
         self.client.as_ref()
+    }
+
+    /// Whether calls carry a token.
+    pub fn has_token(&self) -> bool {
+        self.token.is_some() || self.client.is_some()
+    }
+
+    /// Checks that a token may be sent to `url`: with TLS, on the loopback, or because `AUTH_INSECURE` allows it.
+    pub fn check_token_destination(&self, url: &str) -> Result<(), Invalid> {
+        let is_safe = url.parse::<Uri>().is_ok_and(|url| {
+            let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
+            let address = host.parse::<IpAddr>();
+            url.scheme_str() == Some("https")
+                || host.eq_ignore_ascii_case("localhost")
+                || address.is_ok_and(|address| address.to_canonical().is_loopback())
+        });
+        if is_safe || self.insecure.is_some() {
+            return Ok(());
+        }
+        let problem = format!(
+            "a token would go to {url} in clear text. Use https://, \
+             or set AUTH_INSECURE=plaintext-tokens if the network encrypts it"
+        );
+        Err(Invalid::new(self.tls.names().address, problem))
     }
 
     /// Adds the token to a call, if there is one.
@@ -91,6 +122,7 @@ impl Default for Credentials {
             tls,
             token: None,
             client: None,
+            insecure: None,
         }
     }
 }

@@ -12,7 +12,10 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use h2::Reason;
-use tercet_connect::grpc::{self, Credentials, TOKEN, TlsFailure};
+use tercet_connect::{
+    Invalid,
+    grpc::{self, Credentials, TOKEN, TlsFailure},
+};
 use tercet_grpc_status::{Code, code_name, decode};
 use tercet_telemetry::metrics::definitions::RPC_CLIENT_CALL_DURATION;
 use tercet_telemetry::propagation;
@@ -63,16 +66,19 @@ impl Peer {
     ///
     /// # Errors
     /// The URL is not valid.
-    pub fn new(name: &'static str, url: &str) -> Result<Self, tonic::transport::Error> {
+    pub fn new(name: &'static str, url: &str) -> Result<Self, Invalid> {
         Self::with_credentials(name, url, Credentials::default())
     }
 
     /// The same with an own CA, a client certificate or a token.
+    ///
+    /// # Errors
+    /// A URL is not valid, or the token [must not be sent there](Credentials::check_token_destination).
     pub fn with_credentials(
         name: &'static str,
         url: &str,
         credentials: Credentials,
-    ) -> Result<Self, tonic::transport::Error> {
+    ) -> Result<Self, Invalid> {
         let mut urls: Vec<Arc<str>> = Vec::new();
         for url in url.split(',').map(str::trim) {
             if urls.iter().all(|it| **it != *url) {
@@ -80,8 +86,16 @@ impl Peer {
             }
         }
         let instance = |url: &Arc<str>| {
-            let channel = grpc::channel(url, &credentials.tls, configure);
-            channel.map(|channel| Instance::new(Arc::clone(url), None, channel))
+            let channel = grpc::channel(url, &credentials.tls, configure).map_err(|_| {
+                Invalid::new(
+                    credentials.tls.names().address,
+                    format!("{url:?} is not a URL"),
+                )
+            })?;
+            if credentials.has_token() {
+                credentials.check_token_destination(url)?;
+            }
+            Ok::<_, Invalid>(Instance::new(Arc::clone(url), None, channel))
         };
         let first = instance(&urls.first().cloned().unwrap_or_default())?;
         let others = urls.iter().skip(1).map(instance);

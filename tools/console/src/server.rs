@@ -55,6 +55,10 @@ impl Server {
         let tls = ServerTls::read(&variables, "CONSOLE_TLS", "http/1.1");
         let tls = tls.map_err(|error| Failure::usage(error.to_string()))?;
         let requires_token = requires_token(settings.addr, tls.is_some(), &variables)?;
+        // It passes its visitors' tokens on.
+        for (_, remote) in remotes.iter() {
+            remote.check_takes_tokens()?;
+        }
         let bound = bind(settings.addr)
             .await
             .context("the console cannot start");

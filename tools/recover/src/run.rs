@@ -64,7 +64,7 @@ impl<'a> Run<'a> {
             options,
             screen,
             databases,
-            participants: services::as_orchestrator(&services, token, global),
+            participants: services::as_orchestrator(&services, token, global)?,
             services,
             done: BTreeMap::new(),
             corrected: HashSet::new(),

@@ -33,12 +33,16 @@ pub(crate) fn as_orchestrator(
     services: &Services,
     token: Option<&SecretString>,
     global: &Global,
-) -> Services {
-    let token = token.map(|it| Secret::of_setting(&Variables::from_env(), ORCHESTRATOR_TOKEN, it));
-    PerService::from_fn(|service| match &token {
-        Some(token) => services[service].for_caller(token.clone(), global.timeout()),
-        None => services[service].clone(),
-    })
+) -> Result<Services, Failure> {
+    let Some(token) = token else {
+        return Ok(services.clone());
+    };
+    for (_, remote) in services.iter() {
+        remote.check_takes_tokens()?;
+    }
+    let token = Secret::of_setting(&Variables::from_env(), ORCHESTRATOR_TOKEN, token);
+    let for_orchestrator = |service| services[service].for_caller(token.clone(), global.timeout());
+    Ok(PerService::from_fn(for_orchestrator))
 }
 
 /// Sends a command as its saga does, so that the participant's guard gives it one effect. It takes the epoch that the

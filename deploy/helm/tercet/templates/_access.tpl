@@ -30,7 +30,7 @@ hasTls: {{ get $set (eq (last .) "console" | ternary "CONSOLE_TLS_CERT_FILE" "GR
 {{/* The same for the console. */}}
 {{- define "tercet.console.checkAccess" -}}
 {{- $access := include "tercet.access" (list . "console") | fromYaml }}
-{{- if not (or $access.hasTls (has $access.allowed (list "unauthenticated" "plaintext-tokens"))) }}
-{{- fail "the console would get tokens in clear text. Set CONSOLE_TLS_CERT_FILE in console.files, or console.env.AUTH_INSECURE=plaintext-tokens if the network encrypts them; see docs/operate/deploy.md" }}
+{{- if not (or (and $access.hasTls (eq .Values.grpcScheme "https")) (has $access.allowed (list "unauthenticated" "plaintext-tokens"))) }}
+{{- fail "the console would get or send tokens in clear text. Set CONSOLE_TLS_CERT_FILE in console.files and grpcScheme=https, or console.env.AUTH_INSECURE=plaintext-tokens if the network encrypts them; see docs/operate/deploy.md" }}
 {{- end }}
 {{- end }}

@@ -3,10 +3,12 @@
 
 use std::{net::SocketAddr, time::Duration};
 
-use tercet_connect::Variables;
+use tercet_client::remote::Remote;
+use tercet_connect::{Variables, grpc::Credentials};
 use tercet_harness::stack::Part;
 use tercet_order_model::Service;
 use tercet_service_kit::{
+    client::Peer,
     server::{GrpcServer, ServeError, bind},
     settings::Security,
     shutdown::Shutdown,
@@ -156,5 +158,32 @@ async fn tls_needs_tokens_or_a_required_client_certificate() {
         let served = timeout(SOON, server.serve(listener, shutdown)).await;
         let is_refused = matches!(served.unwrap(), Err(ServeError::Exposed(_)));
         assert_eq!(is_refused, !may_listen, "{more:?}");
+    }
+}
+
+#[test]
+fn client_sends_a_token_in_clear_text_only_on_the_loopback_unless_allowed() {
+    let runtime = tokio::runtime::Runtime::new().unwrap();
+    let _entered = runtime.enter();
+    let (token, remote) = (("TERCET_TOKEN", "secret"), "http://payment.invalid:1");
+    for (variables, url, is_refused) in [
+        (vec![token], remote, true),
+        (vec![token], "http://localhost.invalid:1", true),
+        (vec![token], "http://127.0.0.1:1,http://192.0.2.1:1", true),
+        (vec![token], "https://payment.invalid:1", false),
+        (vec![token], "http://localhost:1,http://[::1]:1", false),
+        (vec![token, (INSECURE, "plaintext-tokens")], remote, false),
+        (vec![token, (INSECURE, "unauthenticated")], remote, false),
+        (vec![], remote, false),
+    ] {
+        // Both connect only at their first call.
+        let credentials = Credentials::read(&variables.into_iter().collect(), "URL").unwrap();
+        let peer = Peer::with_credentials("payment", url, credentials.clone());
+        let refusal = peer.err().map(|error| error.to_string());
+        assert_eq!(refusal.is_some(), is_refused, "{url}: {refusal:?}");
+        assert!(refusal.is_none_or(|words| words.contains(NO_TLS)));
+        let url = url.rsplit(',').next().unwrap();
+        let command = Remote::with_credentials("payment", url, SOON, credentials);
+        assert_eq!(command.is_err(), is_refused, "{url}");
     }
 }

@@ -42,7 +42,6 @@ pub async fn build(
         .map_err(|error| match error {
             Live::Database(error) => error.into(),
             Live::Listen(error) => error.into(),
-            Live::Url { setting, source } => StartError::Url { setting, source },
             Live::Outbox(error) => error.into(),
             Live::Saga(error) => error.into(),
             Live::Sagas(error) => error.into(),

@@ -12,12 +12,6 @@ pub(crate) enum StartError {
     Database(#[from] database::Error),
     #[error("cannot listen")]
     Listen(#[from] std::io::Error),
-    #[error("{setting} is not a URL")]
-    Url {
-        setting: &'static str,
-        #[source]
-        source: tonic::transport::Error,
-    },
     #[error("cannot create the outbox relay")]
     Outbox(#[from] tercet_outbox::Error),
     #[error("invalid saga definition or timing")]

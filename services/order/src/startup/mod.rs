@@ -50,6 +50,8 @@ pub(crate) async fn build(
         .begin(shutdown)
         .await?
         .with_trials(MODEL.all_trials(false));
+    // Before the database is migrated, because their settings may be refused.
+    let peers = workers::peers(settings, &mut startup)?;
     let Some((pool, installation, standing)) = open_database(settings, &mut startup).await? else {
         return Ok(None);
     };
@@ -67,7 +69,7 @@ pub(crate) async fn build(
     };
     let services = Services {
         reports: Some(reports.clone()),
-        peers: workers::peers(settings, &mut startup)?,
+        peers,
         order_topic: order_topic.clone(),
         wake: wake.clone(),
     };

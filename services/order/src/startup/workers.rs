@@ -34,8 +34,7 @@ pub(crate) fn peers(
         let name = service.facts().program;
         let setting = service.facts().participant_url_variable;
         let credentials = Credentials::read(&Variables::from_env(), setting)?;
-        let peer = Peer::with_credentials(name, url, credentials)
-            .map_err(|source| StartError::Url { setting, source })?;
+        let peer = Peer::with_credentials(name, url, credentials)?;
         startup.follow_peer(name, &peer);
         peers.insert(service, peer);
     }

@@ -175,14 +175,24 @@ impl Remote {
             Failure::usage(format!("{url:?} is not the URL of a gRPC server: {error}"))
                 .advise("write it like http://127.0.0.1:50051")
         })?;
-        Ok(Self {
+        let remote = Self {
             service,
             url: url.to_owned(),
             channel,
             credentials,
             timeout,
             accepts_restored: false,
-        })
+        };
+        if remote.credentials.has_token() {
+            remote.check_takes_tokens()?;
+        }
+        Ok(remote)
+    }
+
+    /// Fails if a token would travel in clear text. Call it before [`for_caller`](Self::for_caller).
+    pub fn check_takes_tokens(&self) -> Result<(), Failure> {
+        let checked = self.credentials.check_token_destination(&self.url);
+        checked.map_err(|error| Failure::usage(error.to_string()))
     }
 
     /// The same connection with another caller's token and another deadline.
