@@ -160,9 +160,7 @@ impl Journey {
     /// so have the processor's events, which follow every refund.
     pub(super) fn may_not_pass(self, point: &str) -> bool {
         (point.starts_with("saga.timer.") && !matches!(self, Self::Unsavable))
-            || super::ONLY_ONCE
-                .iter()
-                .any(|start| point.starts_with(start))
+            || point.starts_with(super::ONLY_ONCE)
             || (point.starts_with("payment.challenge_") && self != Self::Captured)
             || (point.starts_with("history.") != (self == Self::History))
             || (AFTER_AN_EVENT.iter().any(|it| point.starts_with(it)) && self != Self::FailedRefund)

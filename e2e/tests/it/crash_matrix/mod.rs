@@ -20,8 +20,9 @@ use std::{
 
 use futures::future::join_all;
 use tercet_harness::stack::Part;
+use tercet_testbed::eventually;
 
-use crate::fixture::{self, Fixture, print_line, sample};
+use crate::fixture::{self, Fixture, SOON, print_line, sample};
 use journeys::{Journey, after_sale::set_webhooks};
 use table::Table;
 
@@ -45,8 +46,10 @@ const AT_ITS_END: [&str; 6] = [
     "outbox.give_back.before",
     "outbox.give_back.after",
 ];
-/// Passed once in the life of a database or of an old row, so no journey can be repeated with a crash there.
-const ONLY_ONCE: [&str; 2] = ["installation.topic", "inbox.purge"];
+/// Passed only by a process that starts with an old row in its inbox.
+const IN_A_PURGE: [&str; 2] = ["inbox.purge.before", "inbox.purge.after"];
+/// Passed once in the life of a database, so no journey can be repeated with a crash there.
+const ONLY_ONCE: &str = "installation.topic";
 /// The start of the points that need a connector. `debezium::switching` crashes at them.
 const WITH_DEBEZIUM: &str = "debezium.";
 
@@ -79,6 +82,7 @@ async fn crash_in_lane(lane: u64, lanes: u64) -> Table {
     }
     matrix.die_twice(&mut fixture).await;
     matrix.die_at_the_end(&mut fixture).await;
+    matrix.die_in_a_purge(&mut fixture).await;
     set_webhooks(&mut fixture, true).await;
     matrix.go(&mut fixture, Journey::Webhook).await;
     set_webhooks(&mut fixture, false).await;
@@ -90,8 +94,7 @@ async fn crash_in_lane(lane: u64, lanes: u64) -> Table {
     fixture.remove().await;
     let never = matrix.points.difference(&matrix.passed);
     let never: Vec<&String> = never
-        .filter(|point| !point.starts_with(WITH_DEBEZIUM))
-        .filter(|point| !ONLY_ONCE.iter().any(|start| point.starts_with(start)))
+        .filter(|point| !point.starts_with(WITH_DEBEZIUM) && !point.starts_with(ONLY_ONCE))
         .collect();
     assert!(never.is_empty(), "no journey passes {never:?}");
     matrix.table
@@ -168,6 +171,34 @@ impl Matrix {
             {
                 self.passed.insert(point.to_owned());
             }
+        }
+    }
+
+    async fn die_in_a_purge(&mut self, fixture: &mut Fixture) {
+        let (part, journey) = (Part::Order(0), Journey::Forward);
+        let expected = journey.make(fixture).await;
+        let pool = fixture.pools.order.clone();
+        for point in IN_A_PURGE {
+            self.passed.insert(point.to_owned());
+            if !self.is_wanted(journey, point) {
+                continue;
+            }
+            let old = "INSERT INTO inbox_messages VALUES ('saga', gen_random_uuid(), '2000-01-01')";
+            sqlx::query(old).execute(&pool).await.unwrap();
+            assert!(
+                self.die(fixture, (part, &[point]), journey, &expected)
+                    .await
+            );
+            eventually("the old row is purged", SOON, async || {
+                let old =
+                    sqlx::query("SELECT FROM inbox_messages WHERE received_at < '2001-01-01'");
+                old.fetch_optional(&pool)
+                    .await
+                    .ok()?
+                    .is_none()
+                    .then_some(())
+            })
+            .await;
         }
     }
 
