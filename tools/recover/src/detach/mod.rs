@@ -202,7 +202,8 @@ impl Detach {
                 let found = self.read(service, database, &own_pids).await;
                 let found = found.map_err(|error| unreadable(service, error))?;
                 let decided = self.decide(service, &found, earlier);
-                if matches!(decided, Ok(Some(_))) && !found.usage.may_create {
+                let needs_schema = matches!(decided, Ok(Some(Rows::Deleted(_) | Rows::PutBack(_))));
+                if needs_schema && !found.usage.may_create {
                     return Err(lacks_create(target));
                 }
                 if !(matches!(decided, Err(Refusal::InUse(_))) && grace.wait().await) {
