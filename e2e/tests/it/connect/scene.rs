@@ -41,7 +41,7 @@ impl Fixture {
     }
 
     /// Waits until `/readyz` has these words, and returns its status.
-    pub(super) async fn reports(&self, part: Part, words: &str) -> u16 {
+    pub(crate) async fn reports(&self, part: Part, words: &str) -> u16 {
         let status = eventually(&format!("{part} reports {words:?}"), SOON, async || {
             let answer = self.readyz(part, "").await?;
             let status = answer.status().as_u16();

@@ -1,7 +1,17 @@
 //! A database on a new server marks itself if it has lost events, and in no other case.
 
+use std::collections::BTreeMap;
+
+use futures::future::join_all;
+use rdkafka::{
+    ClientConfig,
+    message::{Header, OwnedHeaders},
+    producer::{FutureProducer, FutureRecord},
+};
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
+use tercet_connect::kafka::{KafkaSettings, RecordHeaders};
 use tercet_contracts::order::v1::{Order, order::State};
+use tercet_harness::stack::Part;
 use tercet_model::{
     installation::{Installation, MARK_CHECK},
     server::Server,
@@ -10,7 +20,9 @@ use tercet_order_model::Service;
 use tercet_testbed::{
     eventually, kafka, local::LocalPostgres, network_proxy::NetworkProxy, postgres,
 };
+use time::{Duration, OffsetDateTime, format_description::well_known::Rfc3339};
 use tokio::process::Command;
+use uuid::Uuid;
 
 use super::{
     moves::Moving,
@@ -27,6 +39,34 @@ async fn select(server: &LocalPostgres, sql: &str) -> String {
     let mut connection = PgConnection::connect(server.url()).await.unwrap();
     let select = sqlx::query_scalar(AssertSqlSafe(sql));
     select.fetch_one(&mut connection).await.unwrap()
+}
+
+fn producer() -> FutureProducer {
+    let mut config = ClientConfig::new();
+    config.set("bootstrap.servers", kafka::brokers());
+    config.set("enable.idempotence", "true").create().unwrap()
+}
+
+async fn publish(
+    producer: &FutureProducer,
+    topic: &str,
+    headers: RecordHeaders,
+    time: OffsetDateTime,
+) {
+    let headers = headers
+        .iter()
+        .fold(OwnedHeaders::new(), |all, (key, value)| {
+            let value = Some(value);
+            all.insert(Header { key, value })
+        });
+    let record = FutureRecord::to(topic)
+        .key("")
+        .payload("{}")
+        .headers(headers);
+    let millis = (time.unix_timestamp_nanos() / 1_000_000)
+        .try_into()
+        .unwrap();
+    producer.send(record.timestamp(millis), SOON).await.unwrap();
 }
 
 /// A streaming standby, and its link to the primary.
@@ -66,16 +106,23 @@ impl Moving {
         server.resume().await.unwrap();
     }
 
-    /// Waits until each service has come so far on the present server, and has set no mark.
-    async fn assert_unmarked(&self, case: &str, holds: fn(&Server) -> bool) {
+    /// Waits until each service has come so far on the present server.
+    async fn when(&self, holds: fn(&Server) -> bool) -> Vec<(Service, Installation)> {
+        let mut installations = Vec::new();
         for (service, pool) in self.shop.fixture.pools.iter() {
             let checked = async || {
                 let mut connection = pool.acquire().await.ok()?;
                 Server::read(&mut connection).await.ok().filter(holds)?;
                 Installation::read(&mut connection).await.ok()
             };
-            let what = format!("{case}: {service} has checked its server");
-            let installation = eventually(&what, FINISHES_WITHIN, checked).await;
+            let what = format!("{service} has checked its server");
+            installations.push((service, eventually(&what, FINISHES_WITHIN, checked).await));
+        }
+        installations
+    }
+
+    async fn assert_unmarked(&self, case: &str, holds: fn(&Server) -> bool) {
+        for (service, installation) in self.when(holds).await {
             assert!(!installation.is_restored, "{case}: {service}");
         }
         print_line(&format!("{case}: no mark"));
@@ -84,6 +131,21 @@ impl Moving {
     async fn assert_restart_sets_no_mark(&mut self, case: &str) {
         self.restart_server().await;
         self.assert_unmarked(case, |server| server.is_checked).await;
+    }
+
+    fn set_new_prefix(&mut self) {
+        let prefix = format!("{}-2", self.shop.fixture.stack.topic_prefix());
+        self.shop.set_all("TOPIC_PREFIX", &prefix);
+    }
+
+    /// Publishes an event of this age that the inventory's outbox has never had.
+    async fn publish_as_a_copy(&self, age: Duration) {
+        let topic = Service::Inventory.topic(self.shop.fixture.stack.topic_prefix());
+        let mut headers = kafka::read_all(&topic).await.remove(0).headers;
+        let time = OffsetDateTime::now_utc() - age;
+        headers.insert("ce_time".into(), time.format(&Rfc3339).unwrap());
+        headers.insert("ce_subject".into(), Uuid::now_v7().to_string());
+        publish(&producer(), &topic, headers, time).await;
     }
 
     /// Sells the last units while a standby gets nothing.
@@ -149,40 +211,113 @@ fn promoted_standby_that_lacks_sales_is_marked_and_oversells_nothing() {
 
 #[test]
 #[ignore = "slow: make test-all"]
-fn loss_is_found_at_a_start_and_after_kafka_was_away() {
+fn loss_is_found_at_a_start_also_under_a_new_prefix() {
     fixture::run(Box::pin(async {
-        for is_kafka_away in [false, true] {
+        for has_new_prefix in [false, true] {
             let mut moving = Moving::start("lossy-start").await;
             let standby = moving.sell_out_beside_a_lagging_standby().await;
             moving.shop.stop().await;
             moving.promote(standby).await;
-            let kafka = NetworkProxy::to(kafka::brokers().split(',').next().unwrap()).await;
-            if is_kafka_away {
-                kafka.cut();
-                let address = kafka.address().to_string();
-                moving.shop.set_all("KAFKA_BROKERS", &address);
-                moving.shop.start_unready().await;
-                moving
-                    .assert_unmarked("Kafka away", |server| server.is_checked)
-                    .await;
-                kafka.restore();
-            } else {
-                moving.shop.start().await;
-                for (service, pool) in moving.shop.fixture.pools.iter() {
-                    let read = async || {
-                        let mut connection = pool.acquire().await.ok()?;
-                        Installation::read(&mut connection).await.ok()
-                    };
-                    let installation = eventually("it is read", SOON, read).await;
-                    assert!(installation.is_restored, "{service} serves unmarked");
-                }
+            if has_new_prefix {
+                moving.set_new_prefix();
             }
-            moving.shop.check_is(&services(), MARK_CHECK, false).await;
-            moving.recover().await;
-            assert_eq!(moving.units_paid().await, 0);
-            moving.shop.fixture.close().await;
+            moving.shop.start_unready().await;
+            for (service, installation) in moving.when(|server| server.is_checked).await {
+                assert!(installation.is_restored, "{service} serves unmarked");
+            }
+            moving.shop.stop().await;
+            moving.shop.fixture.remove().await;
         }
     }));
+}
+
+#[test]
+#[ignore = "slow: make test-all"]
+fn without_kafka_a_restarted_server_sells_and_a_promoted_one_waits() {
+    fixture::run(Box::pin(async {
+        let mut moving = Moving::start("kafka-away").await;
+        // Each comparison connects again, and only the first connection of a client uses this address.
+        let kafka = NetworkProxy::to(kafka::brokers().split(',').next().unwrap()).await;
+        let address = kafka.address().to_string();
+        moving.shop.set_all("KAFKA_BROKERS", &address);
+        moving.shop.start().await;
+        kafka.cut();
+        moving.assert_restart_sets_no_mark("Kafka away").await;
+
+        let standby = moving.sell_out_beside_a_lagging_standby().await;
+        moving.promote(standby).await;
+        let orders = moving.order_again().await;
+        for part in services() {
+            moving
+                .shop
+                .fixture
+                .reports(part, "only Kafka can show")
+                .await;
+        }
+        assert_eq!(moving.units_paid().await, UNITS);
+
+        kafka.restore();
+        moving.shop.check_is(&services(), MARK_CHECK, false).await;
+        moving.recover().await;
+        let mut confirmed = 0;
+        for order in orders {
+            let order = moving.shop.fixture.api.ended(&order.order_id).await;
+            confirmed += usize::from(order.state() == State::Confirmed);
+        }
+        assert_eq!(moving.units_paid().await, confirmed);
+        moving.shop.fixture.close().await;
+    }));
+}
+
+/// A snapshot has the identity of its original, and may have published before it was refused.
+#[test]
+#[ignore = "slow: make test-all"]
+fn only_a_recent_event_of_a_copy_marks_the_original() {
+    fixture::run(Box::pin(async {
+        let mut moving = Moving::start("old-copy").await;
+        moving.shop.sell(1).await;
+        moving.settle().await;
+        let age = "UPDATE installation_server SET complete_until = now() - interval '1 hour'";
+        as_owner(&moving.shop.fixture, Service::Inventory, age).await;
+        let is_recent = |server: &Server| server.now - server.complete_until < Duration::minutes(5);
+        moving.when(is_recent).await;
+
+        moving.publish_as_a_copy(Duration::minutes(10)).await;
+        moving.assert_restart_sets_no_mark("an old event").await;
+        moving.publish_as_a_copy(Duration::ZERO).await;
+        let inventory = [Part::Inventory];
+        moving.shop.check_is(&inventory, MARK_CHECK, false).await;
+        moving.shop.fixture.remove().await;
+    }));
+}
+
+/// Under load, the lost events are neither the first nor the last of their partition.
+#[tokio::test]
+async fn records_around_the_change_are_read_in_a_long_topic() {
+    let topic = kafka::unique("around");
+    kafka::create_topic(&topic, 1).await;
+    let began = OffsetDateTime::now_utc() - Duration::hours(1);
+    let producer = producer();
+    let sent = (0..500).map(|second| {
+        let headers = BTreeMap::from([("second".to_owned(), second.to_string())]);
+        let time = began + Duration::seconds(second);
+        publish(&producer, &topic, headers, time)
+    });
+    join_all(sent).await;
+
+    let change = began + Duration::seconds(250) - Duration::milliseconds(999);
+    let (settings, brokers) = (KafkaSettings::default(), kafka::brokers());
+    let read = async || {
+        settings
+            .headers_around(&brokers, &topic, change.into())
+            .await
+    };
+    let records = eventually("the topic is read", SOON, read).await;
+    let seconds = records
+        .iter()
+        .map(|headers| headers["second"].parse::<i64>().unwrap());
+    assert_eq!(seconds.collect::<Vec<_>>(), Vec::from_iter(150..350));
+    kafka::delete_topic(&topic).await;
 }
 
 #[test]
@@ -244,21 +379,22 @@ fn purged_outbox_lost_topic_rolling_start_and_new_prefix_set_no_mark() {
         let is_checked = |server: &Server| server.is_checked;
         moving.assert_unmarked("rolling start", is_checked).await;
 
-        let prefix = moving.shop.fixture.stack.topic_prefix().to_owned();
-        for service in Service::ALL {
-            let topic = service.topic(&prefix);
-            moving.shop.fixture.empty_topic(&topic).await;
-        }
-        moving.assert_restart_sets_no_mark("lost topic").await;
-
         // The new prefix has no topics yet, and the former ones have this database's events.
-        moving.shop.sell(2).await;
         moving.shop.fixture.published().await;
         moving.shop.stop().await;
         moving.restart_server().await;
-        moving.shop.set_all("TOPIC_PREFIX", &format!("{prefix}-2"));
+        moving.set_new_prefix();
         moving.shop.start_unready().await;
         moving.assert_unmarked("new prefix", is_checked).await;
+
+        moving.shop.stop().await;
+        for service in Service::ALL {
+            kafka::delete_topic(&service.topic(moving.shop.fixture.stack.topic_prefix())).await;
+        }
+        moving.restart_server().await;
+        moving.shop.use_own_prefix();
+        moving.shop.start_unready().await;
+        moving.assert_unmarked("lost topic", is_checked).await;
         moving.shop.stop().await;
         moving.shop.fixture.remove().await;
     }));

@@ -16,7 +16,7 @@ use tercet_service_kit::{
 };
 use tokio::{sync::watch, time::sleep};
 
-use crate::lost_events::{LostEvents, Progress};
+use crate::lost_events::{Error, LostEvents, Progress};
 
 pub(crate) const CRASH_POINT: &str = "installation.pause";
 const READ_EVERY: Duration = Duration::from_secs(1);
@@ -152,7 +152,7 @@ impl Upkeep {
         }
     }
 
-    async fn round(&mut self) -> sqlx::Result<Progress> {
+    async fn round(&mut self) -> Result<Progress, Error> {
         let progress = self.lost_events.round(&self.pool).await;
         let installation = Installation::read(&mut *self.pool.acquire().await?).await?;
         self.show_mark(installation.is_restored);

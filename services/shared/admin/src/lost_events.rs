@@ -9,14 +9,14 @@ use tercet_crash_point::durable;
 use tercet_model::{
     installation::{HEADER, Installation},
     outbox::used_topic,
-    server::{Published, Server, has_event_since, latest_lost},
+    server::{Published, Server, has_event_since, has_replayed, latest_lost},
 };
 use time::OffsetDateTime;
 use tokio::time::{Instant, timeout};
 
 use crate::installation::CRASH_POINT;
 
-/// Orders do not need Kafka, so a database on a new server waits no longer than this for its answer.
+/// Orders do not need Kafka, so after a clean restart a database waits no longer than this for its answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long one round waits for it.
 const ROUND_TIMEOUT: Duration = Duration::from_secs(1);
@@ -59,6 +59,18 @@ pub(crate) enum Progress {
     Ended,
 }
 
+/// Why a round has failed.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Error {
+    #[error(transparent)]
+    Database(#[from] sqlx::Error),
+    #[error(
+        "PostgreSQL has failed over, crashed or been restored, and only Kafka can show whether it has lost sales; \
+         start Kafka, or see tercet explain recovery"
+    )]
+    KafkaAway,
+}
+
 impl LostEvents {
     pub(crate) fn new(
         kafka: KafkaSettings,
@@ -77,7 +89,7 @@ impl LostEvents {
     }
 
     /// Takes the next step, and waits about a second at most.
-    pub(crate) async fn round(&mut self, pool: &PgPool) -> sqlx::Result<Progress> {
+    pub(crate) async fn round(&mut self, pool: &PgPool) -> Result<Progress, Error> {
         let mut connection = pool.acquire().await?;
         let server = Server::read(&mut connection).await?;
         if server.is_checked && server.changed_at.is_none() {
@@ -105,7 +117,10 @@ impl LostEvents {
             if began.elapsed() < ANSWER_TIMEOUT {
                 return Ok(Progress::Unchecked);
             }
-            tracing::warn!("PostgreSQL server changed, continuing unchecked until Kafka answers");
+            if has_replayed(connection).await? {
+                return Err(Error::KafkaAway);
+            }
+            tracing::warn!("PostgreSQL restarted, continuing unchecked until Kafka answers");
             return save(self.pause, connection, &server, Some(changed_at)).await;
         };
         if let Some(lost) = latest_lost(connection, &events).await? {
@@ -170,7 +185,7 @@ async fn mark(
     connection: &mut PgConnection,
     server: &Server,
     lost: &Published,
-) -> sqlx::Result<Progress> {
+) -> Result<Progress, Error> {
     let mut tx = connection.begin().await?;
     // Another instance may have been first, and a recovery may even have ended since.
     let lock = sqlx::query("SELECT FROM installation FOR UPDATE");
@@ -200,7 +215,7 @@ async fn save(
     connection: &mut PgConnection,
     server: &Server,
     changed_at: Option<OffsetDateTime>,
-) -> sqlx::Result<Progress> {
+) -> Result<Progress, Error> {
     let mut tx = connection.begin().await?;
     Installation::pause_if_restored(&mut tx, pause).await?;
     server.set_checked(&mut tx, changed_at).await?;

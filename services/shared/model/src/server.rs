@@ -147,3 +147,10 @@ pub async fn has_event_since(
     let is_later = latest.bind(time).fetch_optional(connection).await?;
     Ok(is_later == Some(true))
 }
+
+/// Whether the server has replayed WAL, as after a promotion, a crash or the restore of a running server's disk. After a
+/// clean shutdown it has not.
+pub async fn has_replayed(connection: &mut PgConnection) -> sqlx::Result<bool> {
+    let select = sqlx::query_scalar("SELECT pg_last_wal_replay_lsn() IS NOT NULL");
+    select.fetch_one(connection).await
+}
