@@ -148,6 +148,13 @@ impl Moving {
         publish(&producer(), &topic, headers, time).await;
     }
 
+    /// Afterwards each database has published, and the stock is as before.
+    async fn sell_a_first_unit(&self) {
+        self.shop.sell(1).await;
+        self.shop.fixture.api.adjust(SKU, 1).await;
+        self.settle().await;
+    }
+
     /// Sells the last units while a standby gets nothing.
     async fn sell_out_beside_a_lagging_standby(&self) -> Standby {
         let api = &self.shop.fixture.api;
@@ -155,7 +162,7 @@ impl Moving {
         let standby = self.standby().await;
         standby.link.cut();
         self.shop.sell(UNITS).await;
-        self.settle().await;
+        self.shop.fixture.published().await;
         standby
     }
 
@@ -215,6 +222,7 @@ fn loss_is_found_at_a_start_also_under_a_new_prefix() {
     fixture::run(Box::pin(async {
         for has_new_prefix in [false, true] {
             let mut moving = Moving::start("lossy-start").await;
+            moving.sell_a_first_unit().await;
             let standby = moving.sell_out_beside_a_lagging_standby().await;
             moving.shop.stop().await;
             moving.promote(standby).await;
@@ -241,6 +249,7 @@ fn without_kafka_a_restarted_server_sells_and_a_promoted_one_waits() {
         let address = kafka.address().to_string();
         moving.shop.set_all("KAFKA_BROKERS", &address);
         moving.shop.start().await;
+        moving.sell_a_first_unit().await;
         kafka.cut();
         moving.assert_restart_sets_no_mark("Kafka away").await;
 
@@ -254,12 +263,12 @@ fn without_kafka_a_restarted_server_sells_and_a_promoted_one_waits() {
                 .reports(part, "only Kafka can show")
                 .await;
         }
-        assert_eq!(moving.units_paid().await, UNITS);
+        assert_eq!(moving.units_paid().await, 1 + UNITS);
 
         kafka.restore();
         moving.shop.check_is(&services(), MARK_CHECK, false).await;
         moving.recover().await;
-        let mut confirmed = 0;
+        let mut confirmed = 1;
         for order in orders {
             let order = moving.shop.fixture.api.ended(&order.order_id).await;
             confirmed += usize::from(order.state() == State::Confirmed);
