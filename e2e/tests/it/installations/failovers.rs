@@ -30,6 +30,7 @@ use super::{
 };
 use crate::{
     fixture::{self, FINISHES_WITHIN, PRICE_MINOR, SOON, print_line, services},
+    layers::root,
     recover::scene::{as_owner, books, recover_line},
 };
 
@@ -131,6 +132,12 @@ impl Moving {
     async fn assert_restart_sets_no_mark(&mut self, case: &str) {
         self.restart_server().await;
         self.assert_unmarked(case, |server| server.is_checked).await;
+    }
+
+    async fn assert_waits(&self) {
+        for part in services() {
+            self.shop.fixture.reports(part, "only Kafka can show").await;
+        }
     }
 
     fn set_new_prefix(&mut self) {
@@ -255,25 +262,26 @@ fn without_kafka_a_restarted_server_sells_and_a_promoted_one_waits() {
 
         let standby = moving.sell_out_beside_a_lagging_standby().await;
         moving.promote(standby).await;
-        let orders = moving.order_again().await;
-        for part in services() {
-            moving
-                .shop
-                .fixture
-                .reports(part, "only Kafka can show")
-                .await;
-        }
+        moving.assert_waits().await;
+        moving.shop.stop().await;
+        moving.restart_server().await;
+        moving.shop.start_unready().await;
+        moving.assert_waits().await;
         assert_eq!(moving.units_paid().await, 1 + UNITS);
+
+        // The manual's statement ends the wait, and not the comparison.
+        let manual = std::fs::read_to_string(root().join("docs/operate/recovery.md")).unwrap();
+        let is_statement = |line: &&str| line.starts_with("UPDATE installation_server");
+        let statement = manual.lines().find(is_statement).unwrap();
+        for service in Service::ALL {
+            as_owner(&moving.shop.fixture, service, statement).await;
+        }
+        moving.shop.check_is(&services(), "grpc", true).await;
 
         kafka.restore();
         moving.shop.check_is(&services(), MARK_CHECK, false).await;
         moving.recover().await;
-        let mut confirmed = 1;
-        for order in orders {
-            let order = moving.shop.fixture.api.ended(&order.order_id).await;
-            confirmed += usize::from(order.state() == State::Confirmed);
-        }
-        assert_eq!(moving.units_paid().await, confirmed);
+        assert_eq!(moving.units_paid().await, 1);
         moving.shop.fixture.close().await;
     }));
 }

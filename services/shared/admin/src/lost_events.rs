@@ -9,7 +9,7 @@ use tercet_crash_point::durable;
 use tercet_model::{
     installation::{HEADER, Installation},
     outbox::used_topic,
-    server::{Published, Server, has_event_since, has_replayed, latest_lost},
+    server::{Published, Server, has_event_since, keep_waiting, latest_lost},
 };
 use time::OffsetDateTime;
 use tokio::time::{Instant, timeout};
@@ -66,9 +66,9 @@ pub(crate) enum Error {
     Database(#[from] sqlx::Error),
     #[error(
         "PostgreSQL has failed over, crashed or been restored, and only Kafka can show whether it has lost sales; \
-         start Kafka, or see tercet explain recovery"
+         not every partition of {0} can be read; see tercet explain recovery"
     )]
-    KafkaAway,
+    Unreadable(String),
 }
 
 impl LostEvents {
@@ -107,18 +107,20 @@ impl LostEvents {
         }
         // A copy under a new prefix is compared with its original's topic.
         let topic = used_topic(&mut connection, &self.topic).await?;
+        let topic = topic.unwrap_or_else(|| self.topic.clone());
         drop(connection);
-        let (changed_at, began, events) = self.read(&server, topic).await;
+        let (changed_at, began, events) = self.read(&server, &topic).await;
         let connection = &mut *pool.acquire().await?;
         let Some(events) = events else {
             if server.is_checked {
                 return Ok(Progress::Comparing);
             }
+            let must_wait = durable(CRASH_POINT, keep_waiting(connection)).await?;
             if began.elapsed() < ANSWER_TIMEOUT {
                 return Ok(Progress::Unchecked);
             }
-            if has_replayed(connection).await? {
-                return Err(Error::KafkaAway);
+            if must_wait {
+                return Err(Error::Unreadable(topic));
             }
             tracing::warn!("PostgreSQL restarted, continuing unchecked until Kafka answers");
             return save(self.pause, connection, &server, Some(changed_at)).await;
@@ -140,7 +142,7 @@ impl LostEvents {
     async fn read(
         &mut self,
         server: &Server,
-        topic: Option<String>,
+        topic: &str,
     ) -> (OffsetDateTime, Instant, Option<Vec<Published>>) {
         self.comparison
             .take_if(|former| former.server != server.started_at);
@@ -156,7 +158,7 @@ impl LostEvents {
         let is_due = !server.is_checked || comparison.next_read <= Instant::now();
         if comparison.reading.is_none() && is_due {
             let (kafka, brokers) = (self.kafka.clone(), self.brokers.clone());
-            let topic = topic.unwrap_or_else(|| self.topic.clone());
+            let topic = topic.to_owned();
             let read = async move {
                 kafka
                     .headers_around(&brokers, &topic, changed_at.into())

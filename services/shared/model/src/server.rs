@@ -148,9 +148,12 @@ pub async fn has_event_since(
     Ok(is_later == Some(true))
 }
 
-/// Whether the server has replayed WAL, as after a promotion, a crash or the restore of a running server's disk. After a
-/// clean shutdown it has not.
-pub async fn has_replayed(connection: &mut PgConnection) -> sqlx::Result<bool> {
-    let select = sqlx::query_scalar("SELECT pg_last_wal_replay_lsn() IS NOT NULL");
-    select.fetch_one(connection).await
+/// Stores that the database must wait for the comparison, if its server has replayed WAL: after a promotion, a crash or
+/// the restore of a running server's disk. Returns whether it must. A clean restart in the meantime does not end that.
+pub async fn keep_waiting(connection: &mut PgConnection) -> sqlx::Result<bool> {
+    let update = sqlx::query(
+        "UPDATE installation_server SET started_at = '-infinity'
+          WHERE started_at <> pg_postmaster_start_time() AND (started_at = '-infinity' OR pg_last_wal_replay_lsn() IS NOT NULL)",
+    );
+    Ok(update.execute(connection).await?.rows_affected() > 0)
 }
