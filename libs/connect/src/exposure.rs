@@ -62,6 +62,27 @@ impl Insecure {
     }
 }
 
+/// Checks that a token or a secret may be sent to this host. Either value of `AUTH_INSECURE` says that the network is
+/// trusted.
+#[cfg(feature = "oidc")]
+pub(crate) fn check_destination(
+    (scheme, host): (Option<&str>, Option<&str>),
+    allowed: Option<Insecure>,
+) -> Result<(), String> {
+    let host = host.unwrap_or_default().trim_matches(['[', ']']);
+    let is_local = host.eq_ignore_ascii_case("localhost")
+        || host
+            .parse()
+            .is_ok_and(|ip| is_loopback(SocketAddr::new(ip, 0)));
+    if scheme == Some("https") || is_local || allowed.is_some() {
+        return Ok(());
+    }
+    Err(format!(
+        "a credential would go to {host} in clear text. Use https://, \
+         or set {INSECURE}={PLAINTEXT_TOKENS} if the network encrypts it"
+    ))
+}
+
 fn is_loopback(address: SocketAddr) -> bool {
     address.ip().to_canonical().is_loopback()
 }

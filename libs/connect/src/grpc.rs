@@ -1,10 +1,6 @@
 //! gRPC channels with TLS, and bearer tokens. A channel never uses an HTTP proxy.
 
-use std::{
-    io,
-    net::{IpAddr, SocketAddr},
-    time::Duration,
-};
+use std::{io, net::SocketAddr, time::Duration};
 
 use hyper_util::{client::legacy::connect::HttpConnector, rt::TokioIo};
 use secrecy::{ExposeSecret as _, SecretString};
@@ -18,6 +14,7 @@ use tower::{BoxError, ServiceExt as _, service_fn};
 
 use crate::{
     Insecure, Invalid, Secret, Variables,
+    exposure::check_destination,
     oidc::ClientCredentials,
     tls::{ClientTls, Names},
 };
@@ -35,7 +32,6 @@ pub struct Credentials {
     pub tls: ClientTls,
     token: Option<Secret>,
     client: Option<ClientCredentials>,
-    /// Either value of `AUTH_INSECURE` says that the network is trusted.
     insecure: Option<Insecure>,
 }
 
@@ -85,21 +81,9 @@ impl Credentials {
 
     /// Checks that a token may be sent to `url`: with TLS, on the loopback, or because `AUTH_INSECURE` allows it.
     pub fn check_token_destination(&self, url: &str) -> Result<(), Invalid> {
-        let is_safe = url.parse::<Uri>().is_ok_and(|url| {
-            let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
-            let address = host.parse::<IpAddr>();
-            url.scheme_str() == Some("https")
-                || host.eq_ignore_ascii_case("localhost")
-                || address.is_ok_and(|address| address.to_canonical().is_loopback())
-        });
-        if is_safe || self.insecure.is_some() {
-            return Ok(());
-        }
-        let problem = format!(
-            "a token would go to {url} in clear text. Use https://, \
-             or set AUTH_INSECURE=plaintext-tokens if the network encrypts it"
-        );
-        Err(Invalid::new(self.tls.names().address, problem))
+        let url = url.parse::<Uri>().unwrap_or_default();
+        let checked = check_destination((url.scheme_str(), url.host()), self.insecure);
+        checked.map_err(|problem| Invalid::new(self.tls.names().address, problem))
     }
 
     /// Adds the token to a call, if there is one.

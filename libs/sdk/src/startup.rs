@@ -85,6 +85,8 @@ async fn start(mut service: Service) -> Result<Running> {
     let [grpc, admin] = [config.grpc_addr, config.admin_addr].map(|it| config.listening(it));
     let mut startup =
         Startup::begin_with(&config.environment(), grpc, admin, shutdown.clone()).await?;
+    // Before the database is migrated, because a URL may be refused.
+    let routes = Arc::new(service.routes(&mut startup)?);
     let instance = config.instance();
     let migrations: Vec<_> = service
         .parts()
@@ -98,7 +100,6 @@ async fn start(mut service: Service) -> Result<Running> {
     let membership = membership.boxed().await?;
     let wake = service.relay(&mut startup, &pool, &instance).await?;
     let topic = config.topic_of(config.name);
-    let routes = Arc::new(service.routes(&mut startup)?);
     let orchestrator = Orchestrator {
         transport: routes.clone(),
         pool: pool.clone(),

@@ -11,7 +11,7 @@ use serde_json::Value;
 use url::form_urlencoded::byte_serialize;
 
 use super::{ISSUER, Issuer, Refreshing, provider::Server};
-use crate::{Invalid, Secret, Variables};
+use crate::{Insecure, Invalid, Secret, Variables, exposure::check_destination};
 
 /// The shortest time between two requests for a token.
 const PAUSE: Duration = Duration::from_secs(5);
@@ -69,6 +69,8 @@ impl ClientCredentials {
             (Some(_), None) => return Err(missing(&secret_name, &id_name)),
             (None, Some(_)) => return Err(missing(&id_name, &secret_name)),
         };
+        let url_of = |name| Some((name, Url::parse(variables.get(name)?).ok()?));
+        let provider = url_of(endpoint).or_else(|| url_of(ISSUER));
         let endpoint = match Server::read(variables, endpoint)? {
             Some(server) => Endpoint::Given(server),
             None => Endpoint::Discovered(Issuer::read(variables)?.ok_or_else(|| {
@@ -78,6 +80,11 @@ impl ClientCredentials {
                 )
             })?),
         };
+        if let Some((name, url)) = provider {
+            let allowed = Insecure::allowed(variables)?;
+            let checked = check_destination((Some(url.scheme()), url.host_str()), allowed);
+            checked.map_err(|problem| Invalid::new(name, problem))?;
+        }
         let mut parameters = vec![("grant_type", "client_credentials".to_owned())];
         for (parameter, name) in [("scope", scope), ("audience", audience)] {
             parameters.extend(variables.get(&name).map(|it| (parameter, it.to_owned())));
@@ -197,6 +204,26 @@ mod tests {
             (json!({}), 300),
         ] {
             assert_eq!(lifetime(&response).as_secs(), seconds);
+        }
+    }
+
+    #[test]
+    fn secret_goes_beyond_the_loopback_in_clear_text_only_by_choice() {
+        let client = [("X_CLIENT_ID", "shop"), ("X_CLIENT_SECRET", "sesame")];
+        for name in ["X_TOKEN_ENDPOINT_URL", ISSUER] {
+            // Nothing is requested before the first use.
+            let read = |url, choice| {
+                let variables = Variables::from_iter(client).with(name, Some(url));
+                let variables = variables.with("AUTH_INSECURE", choice);
+                ClientCredentials::read(&variables, "X_TOKEN_ENDPOINT_URL")
+            };
+            let refusal = read("http://keycloak/", None).unwrap_err().to_string();
+            assert!(
+                refusal.starts_with(name) && refusal.contains("clear text"),
+                "{refusal}"
+            );
+            read("http://keycloak/", Some("plaintext-tokens")).unwrap();
+            read("http://localhost/", None).unwrap();
         }
     }
 
