@@ -227,6 +227,22 @@ fn topic_that_was_created_again_is_read_from_its_beginning() {
         becomes(&fixture, &order, "V1 V2").await;
         fixture.stack.terminate(ORDER).await.unwrap();
 
+        // Release 0.1.12 has stored no times with its offsets.
+        let forget = "UPDATE order_history_reader
+            SET offsets = (SELECT jsonb_object_agg(key, value) FROM jsonb_each(offsets) WHERE key NOT LIKE '%/at')";
+        sqlx::query(forget)
+            .execute(&fixture.pools.order)
+            .await
+            .unwrap();
+        fixture.stack.restart(ORDER).await.unwrap();
+        eventually("the time is stored", SOON, async || {
+            let find =
+                sqlx::query("SELECT FROM order_history_reader WHERE offsets::text LIKE '%/at%'");
+            find.fetch_one(&fixture.pools.order).await.ok()
+        })
+        .await;
+        fixture.stack.terminate(ORDER).await.unwrap();
+
         let (brokers, prefix) = (fixture.stack.brokers(), fixture.stack.topic_prefix());
         tercet_inspect::topics::delete(brokers, prefix)
             .await

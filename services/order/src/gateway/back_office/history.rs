@@ -147,7 +147,10 @@ impl TopicReader {
                 batch.records += 1;
                 batch.events.extend(self.event(&message));
                 offsets.extend([(next, message.offset() + 1), (at, time)]);
-            } else if offsets.get(&at).is_some_and(|stored| *stored != time) {
+            } else if !offsets.contains_key(&at) {
+                // Release 0.1.12 has stored the offset.
+                offsets.insert(at, time);
+            } else if offsets.get(&at) != Some(&time) {
                 // The topic was created again, and has grown beyond the stored offset.
                 offsets.insert(next, 0);
                 consumer.seek(topic, partition, Offset::Beginning, METADATA_TIMEOUT)?;
