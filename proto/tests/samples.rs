@@ -98,7 +98,18 @@ where
         "consumer: {} does not ignore an unknown field",
         E::NAME
     );
+    check_stored::<E>();
     E::NAME
+}
+
+/// `stored.jsonl` has real events, in each form that a release has published. Lines are added, and none changes.
+fn check_stored<E: Serialize + DeserializeOwned + Name>() {
+    let lines = include_str!("stored.jsonl").lines();
+    let events = lines.map(|line| line.parse::<Value>().unwrap());
+    for event in events.filter(|event| event["type"] == E::NAME) {
+        let read: E = serde_json::from_value(event["payload"].clone()).unwrap();
+        assert_eq!(serde_json::to_value(read).unwrap(), event["payload"]);
+    }
 }
 
 fn samples_dir() -> PathBuf {
@@ -424,6 +435,10 @@ fn every_event_matches_its_golden_sample() {
         .collect();
     let names: BTreeSet<String> = names.into_iter().map(str::to_owned).collect();
     assert_eq!(files, names, "the sets of events and samples differ");
+    for line in include_str!("stored.jsonl").lines() {
+        let event: Value = line.parse().unwrap();
+        assert!(names.contains(event["type"].as_str().unwrap()), "{line}");
+    }
 }
 
 #[test]

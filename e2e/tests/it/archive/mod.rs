@@ -2,6 +2,7 @@
 
 mod keys;
 pub(crate) mod scene;
+mod stored;
 
 use std::collections::BTreeSet;
 

@@ -201,3 +201,33 @@ fn reservation_has_the_granted_ttl() {
     assert_eq!(granted("StockReserved"), Some(Duration::from_mins(15)));
     assert_eq!(granted("PaymentCharged"), None);
 }
+
+/// The data of real sagas, in each form that a release has stored. Lines are added, and none changes.
+const STORED: &str = include_str!("stored.jsonl");
+
+/// An older instance may continue the saga, so each stored field is also written again, with its value.
+fn assert_is_kept<S: Saga>(stored: &Value) {
+    let data: S::Data = serde_json::from_value(stored.clone()).unwrap();
+    let written = serde_json::to_value(data).unwrap();
+    for (field, value) in stored.as_object().unwrap() {
+        assert_eq!(&written[field], value, "{field} of {stored}");
+    }
+}
+
+#[test]
+fn data_that_releases_have_stored_is_read_and_written_again() {
+    let mut missing = Vec::from_iter(kinds().iter().copied());
+    for line in STORED.lines() {
+        let saga: Value = line.parse().unwrap();
+        let (kind, data) = (saga["kind"].as_str().unwrap(), &saga["data"]);
+        if is_placing(kind) {
+            assert_is_kept::<PlaceOrder>(data);
+        } else if is_returning(kind) {
+            assert_is_kept::<ReturnLines>(data);
+        } else {
+            assert_is_kept::<CancelOrder>(data);
+        }
+        missing.retain(|other| *other != kind);
+    }
+    assert!(missing.is_empty(), "stored.jsonl lacks {missing:?}");
+}
