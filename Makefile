@@ -199,11 +199,12 @@ listings: setup ## Run the book's listings under crashes, races and faulty cards
 mixed: build-tests ## 5,000 orders of all kinds while payment-service is killed ten times, then audit and reconcile [RELAY=debezium: Kafka Connect is killed too]
 	TERCET_SOAK=yes $(E2E) mixed::mixed_orders_finish_while_$(or $(WITH_DEBEZIUM),payment)
 
+# A short run has debug builds. At their default rate they use two cores fully, and then no backlog ever ends.
 CHAOS_LONG := --faults 300 --orders 50000 --rate 25 --programs $(RELEASE)
 chaos: $(if $(call on,SHORT),build-tests,build build-release) $(if $(BASE),bench-base) ## 300 faults in a cluster under 50,000 orders, in release; about 35 minutes [SHORT=1: each kind once; SEED=N; BASE=COMMIT: beside that release; RELAY=debezium; ARGS="--bug asynchronous-standby"]
 	@scripts/setup.sh $(or $(WITH_DEBEZIUM),kafka)
 	@scripts/setup.sh chaos
-	$(TARGET)/chaos $(if $(call on,SHORT),--seed 1,$(CHAOS_LONG)) $(if $(SEED),--seed $(SEED)) $(if $(BASE),--base "$$(scripts/bench.sh base)") $(addprefix --,$(WITH_DEBEZIUM)) $(ARGS)
+	$(TARGET)/chaos $(if $(call on,SHORT),--seed 1 --rate 2,$(CHAOS_LONG)) $(if $(SEED),--seed $(SEED)) $(if $(BASE),--base "$$(scripts/bench.sh base)") $(addprefix --,$(WITH_DEBEZIUM)) $(ARGS)
 
 fuzz: export TERCET_FUZZ_INPUTS ?= 100000
 fuzz: export TERCET_FUZZ_SEED ?= $(shell date +%s)
