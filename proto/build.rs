@@ -10,15 +10,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use prost::Message;
-use protox::prost_reflect::prost_types::FileDescriptorSet;
-
-/// The crate `tercet-protocol` generates this package.
-const SAGA: &str = "tercet.saga.v1";
-
-/// Packages whose messages and services have grown. `current` has their types, and `compat` has those of
-/// `released.binpb`, which never changes.
-const GROWN: [&str; 3] = ["tercet.events.v1", "tercet.order.v1", "tercet.payment.v1"];
+/// The modules of these packages are written by hand.
+const WITH_OWN_MODULE: [&str; 2] = ["tercet.catalogue.v1", "tercet.saga.v1"];
+/// Only this package has ProtoJSON.
+const EVENTS: &str = "tercet.events.v1";
 
 /// Every `.proto` file below `folder`, sorted so that the generated code is the same on every machine.
 fn proto_files(folder: &Path) -> io::Result<Vec<PathBuf>> {
@@ -35,16 +30,18 @@ fn proto_files(folder: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(files)
 }
 
-/// The Rust module `NAME::v1` for each package `tercet.NAME.v1` that `current.rs` does not list.
+/// The Rust module `NAME::v1` for each package `tercet.NAME.v1`.
 fn modules(packages: &BTreeSet<&str>) -> Result<String, fmt::Error> {
     let mut code = String::new();
     for package in packages {
         if let ["tercet", name, version] = package.split('.').collect::<Vec<_>>()[..]
-            && *package != SAGA
-            && !GROWN.contains(package)
+            && !WITH_OWN_MODULE.contains(package)
         {
             writeln!(code, "/// The package `{package}`.")?;
-            let inside = format!("tonic::include_proto!({package:?});");
+            let mut inside = format!("tonic::include_proto!({package:?});");
+            if *package == EVENTS {
+                write!(inside, "tonic::include_proto!(\"{package}.serde\");")?;
+            }
             writeln!(
                 code,
                 "pub mod {name} {{ pub mod {version} {{ {inside} }} }}"
@@ -57,13 +54,12 @@ fn modules(packages: &BTreeSet<&str>) -> Result<String, fmt::Error> {
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo:rerun-if-changed=tercet");
     println!("cargo:rerun-if-changed=google");
-    println!("cargo:rerun-if-changed=released.binpb");
 
     let mut compiler = protox::Compiler::new(["."])?;
     compiler.include_source_info(true).include_imports(true);
     compiler.open_files(proto_files(Path::new("tercet"))?)?;
     // Only the encoded form has the options' extensions, such as the HTTP routes.
-    let (mut files, descriptors) = (
+    let (files, descriptors) = (
         compiler.file_descriptor_set(),
         compiler.encode_file_descriptor_set(),
     );
@@ -82,22 +78,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         .collect();
     fs::write(out.join("order_events.rs"), format!("&{order_events:?}"))?;
 
-    generate(files.clone(), &out.join("current"), true)?;
-    files.file.retain(|it| !GROWN.contains(&it.package()));
-    files.merge(&*fs::read("released.binpb")?)?;
-    generate(files, &out, false)
-}
-
-/// If the code `can_grow`, a new field or RPC breaks no program that uses it.
-fn generate(files: FileDescriptorSet, out: &Path, can_grow: bool) -> Result<(), Box<dyn Error>> {
-    fs::create_dir_all(out)?;
-    let descriptors = files.encode_to_vec();
     let mut prost = tonic_prost_build::Config::new();
-    if can_grow {
-        prost.type_attribute(".", "#[non_exhaustive]");
-        // It was released with these, and prost leaves them out once a message has a list of messages.
-        prost.type_attribute(".tercet.events.v1.OrderConfirmed", "#[derive(Eq, Hash)]");
-    }
     prost
         .enable_type_names()
         .compile_well_known_types()
@@ -105,13 +86,12 @@ fn generate(files: FileDescriptorSet, out: &Path, can_grow: bool) -> Result<(), 
         // Serialized with `Z`, where pbjson-types writes `+00:00`.
         .extern_path(".google.protobuf.Timestamp", "crate::wkt::Timestamp")
         .extern_path(".google.protobuf", "::pbjson_types");
+    // So a server still builds when its service gains an RPC.
     tonic_prost_build::configure()
-        .out_dir(out)
-        .generate_default_stubs(can_grow)
+        .generate_default_stubs(true)
         .compile_fds_with_config(files, prost)?;
 
     pbjson_build::Builder::new()
-        .out_dir(out)
         .register_descriptors(&descriptors)?
         .extern_path(".google.protobuf.Timestamp", "crate::wkt::Timestamp")
         .extern_path(".google.protobuf", "::pbjson_types")

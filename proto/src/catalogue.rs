@@ -1,7 +1,9 @@
 //! The rules of the catalogue, which clients can check before they call.
 
-#[doc(hidden)]
-pub use crate::compat::catalogue::v1;
+/// The package `tercet.catalogue.v1`.
+pub mod v1 {
+    tonic::include_proto!("tercet.catalogue.v1");
+}
 
 /// The most products or SKUs in one call. So many products with the longest names fit into one message.
 pub const BATCH_MAX: usize = 500;

@@ -1,20 +1,20 @@
 //! Tercet's contracts: the gRPC services and the events, generated from `proto/tercet/**`.
-//! [`current`] has a module for each package.
+//! Each package has a module: [`order::v1`] is `tercet.order.v1`.
 //!
 //! The `serde` implementations of events are ProtoJSON: int64 as strings, times as RFC 3339 with `Z`.
 //! Readers ignore unknown fields and unknown enum values, so that old readers accept new events.
 
 pub mod access;
 pub mod catalogue;
-mod compat;
-pub mod current;
 
-pub use tercet_protocol::{
-    ACCEPT_RESTORED, ERROR_DOMAIN, ERROR_PAGES, ERRORS, command, message, wkt,
-};
+pub use tercet_protocol::{ACCEPT_RESTORED, ERROR_DOMAIN, ERROR_PAGES, ERRORS, command, wkt};
 
-#[doc(hidden)]
-pub use compat::{admin, bulk, events, inbox, inventory, order, payment, saga};
+/// The package `tercet.saga.v1`, which every saga uses.
+pub mod saga {
+    pub use tercet_protocol::v1;
+}
+
+include!(concat!(env!("OUT_DIR"), "/packages.rs"));
 
 /// The descriptors of all packages, for gRPC reflection.
 pub const FILE_DESCRIPTOR_SET: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/tercet.binpb"));

@@ -9,12 +9,7 @@ use std::{collections::BTreeSet, fmt::Debug, fs, path::PathBuf};
 use prost::Name;
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
-use tercet_contracts::{
-    current::events::v1::{self as current, PaymentChallenged, PaymentHeld},
-    events::v1::*,
-    message,
-    wkt::Timestamp,
-};
+use tercet_contracts::{events::v1::*, wkt::Timestamp};
 
 const ORDER: &str = "01937b1e-0000-7000-8000-000000000001";
 const RESERVATION: &str = "01937b1e-0000-7000-8000-000000000002";
@@ -49,12 +44,12 @@ fn missing_lines() -> Vec<MissingLine> {
     }]
 }
 
-fn totals() -> current::RefundTotals {
-    message!(current::RefundTotals {
+fn totals() -> RefundTotals {
+    RefundTotals {
         paid_back_minor: 3_680,
         owed_minor: 500,
-        version: 3
-    })
+        version: 3,
+    }
 }
 
 /// Compares one event with its sample in both directions, and returns its name.
@@ -130,8 +125,9 @@ fn order_events() -> Vec<&'static str> {
                 quantity: 2,
                 unit_price_minor: 890,
             }],
+            ..Default::default()
         }),
-        check(message!(current::OrderConfirmed {
+        check(OrderConfirmed {
             order_id: order_id.clone(),
             occurred_at: at(0),
             payment_id: PAYMENT.into(),
@@ -139,20 +135,23 @@ fn order_events() -> Vec<&'static str> {
             customer_id: "customer-7".into(),
             currency: "EUR".into(),
             total_minor: 1_780,
-            lines: vec![message!(current::PricedLine {
+            lines: vec![PricedLine {
                 sku: "TEA-GREEN-100G".into(),
                 quantity: 2,
                 unit_price_minor: 890,
-            })],
-        })),
+            }],
+            ..Default::default()
+        }),
         check(OrderCancelling {
             order_id: order_id.clone(),
             occurred_at: at(1_000),
+            ..Default::default()
         }),
         check(OrderCancelRefused {
             order_id: order_id.clone(),
             occurred_at: at(0),
             reason: "REFUND_REFUSED".into(),
+            ..Default::default()
         }),
         check(OrderCancelled {
             order_id,
@@ -160,6 +159,7 @@ fn order_events() -> Vec<&'static str> {
             reason: "OUT_OF_STOCK".into(),
             message: "stock is missing for 1 line".into(),
             missing_lines: missing_lines(),
+            ..Default::default()
         }),
     ]
 }
@@ -229,18 +229,18 @@ fn payment_events() -> Vec<&'static str> {
             amount_minor: 9_007_199_254_740_993, // too large for a double: int64 is a string
             currency: "EUR".into(),
         }),
-        check(message!(PaymentChallenged {
+        check(PaymentChallenged {
             payment_id: PAYMENT.into(),
             occurred_at: at(0),
-            order_id: ORDER.into()
-        })),
-        check(message!(PaymentHeld {
+            order_id: ORDER.into(),
+        }),
+        check(PaymentHeld {
             payment_id: PAYMENT.into(),
             occurred_at: at(0),
             order_id: ORDER.into(),
             amount_minor: 3_680,
-            currency: "EUR".into()
-        })),
+            currency: "EUR".into(),
+        }),
         check(PaymentDeclined {
             payment_id: payment_id.clone(),
             occurred_at: at(0),
@@ -253,7 +253,7 @@ fn payment_events() -> Vec<&'static str> {
             order_id: order_id.clone(),
             changed: true,
         }),
-        check(message!(current::PaymentRefunded {
+        check(PaymentRefunded {
             payment_id: payment_id.clone(),
             occurred_at: at(0),
             order_id: order_id.clone(),
@@ -264,7 +264,7 @@ fn payment_events() -> Vec<&'static str> {
             withdrawn_minor: 1_000,
             credited_minor: 4_180,
             totals: Some(totals()),
-        })),
+        }),
         check(RefundDelayed {
             payment_id: payment_id.clone(),
             occurred_at: at(0),
@@ -284,7 +284,7 @@ fn payment_events() -> Vec<&'static str> {
 fn later_events() -> Vec<&'static str> {
     let (payment_id, order_id) = (PAYMENT.to_owned(), ORDER.to_owned());
     vec![
-        check(message!(current::RefundFailed {
+        check(RefundFailed {
             payment_id: payment_id.clone(),
             occurred_at: at(0),
             order_id: order_id.clone(),
@@ -295,8 +295,8 @@ fn later_events() -> Vec<&'static str> {
             withdrawn_minor: 1_000,
             credited_minor: 3_680,
             totals: Some(totals()),
-        })),
-        check(message!(current::FailedRefundResolved {
+        }),
+        check(FailedRefundResolved {
             payment_id: payment_id.clone(),
             occurred_at: at(0),
             order_id: order_id.clone(),
@@ -304,8 +304,8 @@ fn later_events() -> Vec<&'static str> {
             currency: "EUR".into(),
             withdrawn_minor: 1_000,
             totals: Some(totals()),
-        })),
-        check(message!(current::PendingRefundsChanged {
+        }),
+        check(PendingRefundsChanged {
             payment_id: payment_id.clone(),
             occurred_at: at(0),
             order_id: order_id.clone(),
@@ -313,8 +313,8 @@ fn later_events() -> Vec<&'static str> {
             currency: "EUR".into(),
             withdrawn_minor: 1_000,
             totals: Some(totals()),
-        })),
-        check(message!(current::DisputeOpened {
+        }),
+        check(DisputeOpened {
             payment_id: payment_id.clone(),
             occurred_at: at(0),
             order_id: order_id.clone(),
@@ -324,8 +324,8 @@ fn later_events() -> Vec<&'static str> {
             reason: "PRODUCT_NOT_RECEIVED".into(),
             withdrawn_minor: 3_680,
             totals: Some(totals()),
-        })),
-        check(message!(current::DisputeClosed {
+        }),
+        check(DisputeClosed {
             payment_id,
             occurred_at: at(0),
             order_id: order_id.clone(),
@@ -335,21 +335,24 @@ fn later_events() -> Vec<&'static str> {
             won: true,
             withdrawn_minor: 1_000,
             totals: Some(totals()),
-        })),
+        }),
         check(OrderRefundFailed {
             order_id: order_id.clone(),
             occurred_at: at(0),
             reason: "EXPIRED_OR_CANCELED_CARD".into(),
+            ..Default::default()
         }),
         check(OrderStuck {
             order_id: order_id.clone(),
             occurred_at: at(0),
             step: "charge-payment".into(),
             reason: "TIME_IS_UP".into(),
+            ..Default::default()
         }),
         check(OrderRefundResolved {
             order_id,
             occurred_at: at(0),
+            ..Default::default()
         }),
     ]
 }
@@ -357,40 +360,44 @@ fn later_events() -> Vec<&'static str> {
 fn after_sale_events() -> [&'static str; 11] {
     macro_rules! sample {
         ($name:ident $(, $field:ident: $value:expr)*) => {
-            check(message!(current::$name { order_id: ORDER.into(), occurred_at: at(0) $(, $field: $value)* }))
+            check($name { order_id: ORDER.into(), occurred_at: at(0) $(, $field: $value)*, ..Default::default() })
         };
     }
     let lines = || {
-        vec![message!(current::StockLine {
+        vec![StockLine {
             sku: "MUG-STONE".into(),
-            quantity: 1
-        })]
+            quantity: 1,
+        }]
     };
     let parcel = || {
-        Some(message!(current::Shipment {
+        Some(Shipment {
             number: 1,
             tracking_number: "JD0146".into(),
-            lines: lines()
-        }))
+            lines: lines(),
+            ..Default::default()
+        })
     };
     let taken = |refunded_minor, reason: &str| {
-        Some(message!(current::OrderReturn {
+        Some(OrderReturn {
             return_id: EVENT.into(),
             key: "rma-7".into(),
             lines: lines(),
             amount_minor: 1_900,
             refunded_minor,
-            reason: reason.into()
-        }))
+            reason: reason.into(),
+            ..Default::default()
+        })
     };
-    let paid = message!(current::PaidReplacement {
+    let paid = PaidReplacement {
         order_id: RESERVATION.into(),
-        amount_minor: 1_900
-    });
-    let link = message!(current::ReturnLink {
+        amount_minor: 1_900,
+        ..Default::default()
+    };
+    let link = ReturnLink {
         number: 1,
-        replacements: vec![paid]
-    });
+        replacements: vec![paid],
+        ..Default::default()
+    };
     [
         sample!(OrderClaimed),
         sample!(OrderClaimReleased),
@@ -461,18 +468,4 @@ fn times_with_an_offset_are_converted_to_utc() {
     let read: PaymentVoided =
         serde_json::from_value(json!({ "occurredAt": "2026-11-30T02:53:20+02:00" })).unwrap();
     assert_eq!(read.occurred_at, at(0));
-}
-
-#[test]
-fn released_consumer_reads_the_grown_order_confirmed() {
-    let sample = include_str!("../samples/OrderConfirmed.json");
-    assert!(sample.contains("totalMinor"));
-    let expected = OrderConfirmed {
-        order_id: ORDER.into(),
-        occurred_at: at(0),
-        payment_id: PAYMENT.into(),
-        reservation_id: RESERVATION.into(),
-    };
-    let read: OrderConfirmed = serde_json::from_str(sample).unwrap();
-    assert_eq!(read, expected);
 }

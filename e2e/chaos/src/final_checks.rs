@@ -15,10 +15,7 @@ use std::fs;
 use anyhow::{Context as _, bail, ensure};
 use sqlx::{Connection as _, PgConnection};
 use tercet_client::{remote::PAGE_SIZE_MAX, service::Service};
-use tercet_contracts::{
-    current::order::v1::{ListOrdersRequest, Order},
-    message,
-};
+use tercet_contracts::order::v1::{ListOrdersRequest, Order};
 use tercet_model::outbox;
 
 use crate::{
@@ -110,10 +107,11 @@ async fn list_orders() -> anyhow::Result<Vec<Order>> {
     ))?;
     let (mut orders, mut page_token) = (Vec::new(), String::new());
     loop {
-        let request = remote.request(message!(ListOrdersRequest {
+        let request = remote.request(ListOrdersRequest {
             page_size: PAGE_SIZE_MAX.into(),
             page_token,
-        }));
+            ..Default::default()
+        });
         let page = remote
             .order_service()
             .list_orders(request)

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use tercet_contracts::current::order::v1::Order;
+use tercet_contracts::order::v1::Order;
 
 use crate::clients::{Answer, Entry, Loss, customer_id, ending};
 
@@ -52,10 +52,7 @@ fn violation(entry: &Entry, found: &[&Order]) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use tercet_contracts::{
-        current::order::v1::{CancelReason, order::State},
-        message,
-    };
+    use tercet_contracts::order::v1::{CancelReason, order::State};
     use tokio::time::Instant;
 
     use super::*;
@@ -69,19 +66,21 @@ mod tests {
     }
 
     fn confirmed(id: &str) -> Order {
-        message!(Order {
+        Order {
             order_id: id.to_owned(),
             customer_id: customer_id(0),
             state: State::Confirmed.into(),
-        })
+            ..Default::default()
+        }
     }
 
     fn cancelled(reason: &str) -> Order {
         let mut order = confirmed("a");
         order.set_state(State::Cancelled);
-        order.cancel_reason = Some(message!(CancelReason {
-            reason: reason.to_owned()
-        }));
+        order.cancel_reason = Some(CancelReason {
+            reason: reason.to_owned(),
+            ..Default::default()
+        });
         order
     }
 

@@ -12,7 +12,7 @@ use std::{
     time::Duration,
 };
 
-use tercet_contracts::current::order::v1::Order;
+use tercet_contracts::order::v1::Order;
 
 use crate::{
     clients::{Answer, Entry, Record, customer_id, ending},

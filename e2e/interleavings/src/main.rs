@@ -37,12 +37,7 @@ use clap::{Parser, ValueEnum as _};
 // The services' files import these from the root of their crates.
 use network::Reply as KeptOutcome;
 use outside::Setup;
-use sources::{domain, gateway, layers, store};
-
-/// The services' domains re-export their former names from here. The check needs none of them.
-mod compat {
-    pub(crate) mod domain {}
-}
+use sources::{domain, gateway, order_service, store};
 
 /// Checks two orders for the last unit, and a saga with outside calls, in every interleaving. Prints the shortest one
 /// that breaks a rule.

@@ -7,7 +7,7 @@ use tercet_saga::{Failure, Input};
 use uuid::Uuid;
 
 use crate::{
-    layers::{
+    order_service::{
         domain::{
             AfterSale, Change, Currency, CustomerId, Line, Money, Order, OrderState, Party,
             PaymentMethod, Report, ReturnRequest, Sku,

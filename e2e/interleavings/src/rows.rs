@@ -9,7 +9,7 @@ use uuid::Uuid;
 use crate::{
     domain::refund::Refund,
     guard::Guards,
-    layers::{
+    order_service::{
         domain::{AfterSale, Order, OrderState},
         saga::data::{Placing, Purchase, Returning},
     },

@@ -2,7 +2,7 @@
 
 use crate::{
     domain::RefundState,
-    layers::domain::OrderState,
+    order_service::domain::OrderState,
     processor::Intent::{Captured, ChallengeFailed, Challenged, Held},
     rows::{PRICE, SKU},
     world::{Flow, World},

@@ -11,7 +11,8 @@ use time::Duration;
 use uuid::Uuid;
 
 use crate::{
-    layers::{
+    network::{Answer, Command, Key, Message, PaymentCommand, Reply, StockCommand},
+    order_service::{
         domain::{
             Change,
             OrderState::{Cancelled, Cancelling, Confirmed, Pending},
@@ -25,7 +26,6 @@ use crate::{
             reply,
         },
     },
-    network::{Answer, Command, Key, Message, PaymentCommand, Reply, StockCommand},
     rows::{Live, NOW, Shop},
     world::World,
 };

@@ -1,7 +1,7 @@
 //! The production code that is checked, beside `tercet-saga`.
 //!
 //! Most of these decisions are private to their crates, so their files are compiled here a second time. They import
-//! from `crate::domain`, `crate::gateway`, `crate::layers` and `crate::store`, and the modules below have what they
+//! from `crate::domain`, `crate::gateway` and `crate::store`, and the modules below have what they
 //! need there. The calls of payment's worker are in `app::attempt`, because they are visible only inside of
 //! `crate::app`.
 
@@ -34,26 +34,8 @@ pub(crate) mod domain {
 }
 
 /// The order service's domain, and its sagas with their table of commands.
-#[path = "../../../services/order/src"]
-pub(crate) mod layers {
-    pub(crate) mod domain;
-
-    pub(crate) mod error {
-        pub(crate) type BoxError = Box<dyn std::error::Error + Send + Sync>;
-    }
-
-    pub(crate) mod saga {
-        pub(crate) mod cancel;
-        pub(crate) mod commands;
-        pub(crate) mod data;
-        pub(crate) mod place;
-        pub(crate) mod reply;
-        mod table;
-
-        pub(crate) mod after_sale {
-            pub(crate) mod returns;
-        }
-    }
+pub(crate) mod order_service {
+    include!(concat!(env!("OUT_DIR"), "/modules.rs"));
 }
 
 pub(crate) mod gateway {

@@ -11,8 +11,6 @@ const NEED_LOCAL_SERVERS: &[(&str, &[&str])] = &[
         &[
             "every_command::every_command_prints_json_and_has_its_exit_code",
             "recover::lost_orders_are_refunded_and_their_stock_is_freed",
-            "released_api::renamed::testbed",
-            "released_api::results::private_postgres_is_gone_after_it_was_dropped",
         ],
     ),
     (

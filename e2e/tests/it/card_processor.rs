@@ -8,7 +8,7 @@ use tercet_contracts::{
     payment::v1::ListDisputesRequest,
 };
 use tercet_harness::stack::Part;
-use tercet_operator::audit;
+use tercet_inspect::audit;
 use tercet_testbed::eventually;
 use tokio::process::Command;
 
@@ -224,7 +224,7 @@ fn operator_checks_and_lists_disputes_and_reads_the_processors_message() {
         };
         for _ in 0..3 {
             let request = remote.request(page.clone());
-            let answer = remote.payment_admin().list_disputes(request).await;
+            let answer = remote.payment_admin_service().list_disputes(request).await;
             let answer = answer.unwrap().into_inner();
             states.extend(answer.disputes.into_iter().map(|it| it.processor_status));
             page.page_token = answer.next_page_token;

@@ -1,14 +1,10 @@
 //! Orders of a customer who is present, and with the shop's total.
 
 use serde_json::Value;
-use tercet_contracts::{
-    current::order::v1::{self as pb, adjustment::Kind},
-    message,
-    order::v1::Order,
-};
+use tercet_client::call;
+use tercet_contracts::order::v1::{self as pb, Order, adjustment::Kind};
 use tercet_grpc_status::decode;
 use tercet_harness::stack::Part;
-use tercet_operator::call;
 use tercet_testbed::eventually;
 
 use crate::{
@@ -80,8 +76,11 @@ fn challenge_ends_with_the_right_money_and_stock() {
 
         // The client's word causes a check, and no more.
         let (service, order_id) = (fixture.api.order_service(), order.order_id.clone());
-        let check = message!(pb::CheckChallengeRequest { order_id });
-        call!(service, current_orders.check_challenge, check.clone())
+        let check = pb::CheckChallengeRequest {
+            order_id,
+            ..Default::default()
+        };
+        call!(service, order_service.check_challenge, check.clone())
             .await
             .unwrap();
         eventually("the intent is read", SOON, async || {
@@ -90,7 +89,7 @@ fn challenge_ends_with_the_right_money_and_stock() {
             read.fetch_optional(&fixture.pools.payment).await.unwrap()
         })
         .await;
-        let checked = call!(service, current_orders.check_challenge, check).await;
+        let checked = call!(service, order_service.check_challenge, check).await;
         assert!(checked.unwrap().order.unwrap().challenge_required);
         fixture.authenticate(&order, "succeeded").await;
         assert_eq!(end(&fixture, &order).await, "CONFIRMED succeeded (9, 0)");

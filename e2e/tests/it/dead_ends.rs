@@ -5,14 +5,7 @@
 mod interface;
 
 use futures::future::join_all;
-use tercet_contracts::{
-    current::{
-        convert,
-        order::v1::{self as pb, order_return, shipment},
-    },
-    message,
-    order::v1::{Order, order::State},
-};
+use tercet_contracts::order::v1::{self as pb, Order, order::State, order_return, shipment};
 use tercet_order_model::Service;
 use tercet_testbed::eventually;
 
@@ -100,11 +93,14 @@ async fn rows_of_an_earlier_release_get_their_sums(fixture: &Fixture) {
     assert_eq!(read().await, expected);
 }
 
-async fn all_orders(fixture: &Fixture) -> Vec<pb::Order> {
+async fn all_orders(fixture: &Fixture) -> Vec<Order> {
     let remote = fixture.api.order_service();
     let page = answer(async || {
-        let request = remote.request(message!(pb::ListOrdersRequest { page_size: 200 }));
-        remote.current_orders().list_orders(request).await
+        let request = remote.request(pb::ListOrdersRequest {
+            page_size: 200,
+            ..Default::default()
+        });
+        remote.order_service().list_orders(request).await
     });
     page.await.unwrap().orders
 }
@@ -122,7 +118,7 @@ async fn return_to_a_closed_card_completes_with_a_debt(staff: &Staff<'_>) {
 
     let fixture = staff.fixture;
     fixture.shows_failed_refund(&order, true).await;
-    let amounts = |sale: pb::Order| (sale.refunded_minor, sale.owed_minor);
+    let amounts = |sale: Order| (sale.refunded_minor, sale.owed_minor);
     assert_eq!(amounts(fixture.sale(&order).await), (0, 1_000), "{staff}");
     staff.settles_debt(Repayment, &order).await;
     fixture.shows_failed_refund(&order, false).await;
@@ -380,7 +376,7 @@ impl Staff<'_> {
         let mut orders = all_orders(self.fixture).await;
         orders.retain(|listed| listed.replaces_order_id == order.order_id);
         assert_eq!(orders.len(), 1, "{self}");
-        convert(&orders[0]).unwrap()
+        orders[0].clone()
     }
 
     /// Waits for this stock on hand. The card processor must then have the whole charge, and these refunds.

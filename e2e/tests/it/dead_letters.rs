@@ -7,9 +7,9 @@ use rdkafka::{
     producer::{FutureProducer, FutureRecord},
 };
 use serde_json::Value;
+use tercet_client::service::Service;
 use tercet_contracts::order::v1::Order;
 use tercet_harness::stack::Part;
-use tercet_operator::service::Service;
 use tercet_testbed::{
     eventually,
     kafka::{self, Record},

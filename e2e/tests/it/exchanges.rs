@@ -1,7 +1,7 @@
 //! Exchanges of a teapot at 34.00 and a mug at 19.00, by the commands that staff use and the audit's advice.
 
 use serde_json::Value;
-use tercet_contracts::{current::order::v1 as pb, message, order::v1::Order};
+use tercet_contracts::order::v1::{self as pb, Order};
 use tercet_order_model::Service;
 use tercet_testbed::eventually;
 use uuid::Uuid;
@@ -187,28 +187,29 @@ impl<'a> Sale<'a> {
     }
 
     async fn new(fixture: &'a Fixture, skus: &[&str], discount_minor: i64) -> Self {
-        let lines = skus.iter().map(|&sku| {
-            message!(pb::OrderLine {
-                sku: sku.into(),
-                quantity: 1
-            })
+        let lines = skus.iter().map(|&sku| pb::OrderLine {
+            sku: sku.into(),
+            quantity: 1,
+            ..Default::default()
         });
-        let discount = message!(pb::Adjustment {
+        let discount = pb::Adjustment {
             kind: pb::adjustment::Kind::Discount.into(),
             name: "10 % off".into(),
-            amount_minor: -discount_minor
-        });
-        let message = message!(pb::PlaceOrderRequest {
+            amount_minor: -discount_minor,
+            ..Default::default()
+        };
+        let message = pb::PlaceOrderRequest {
             customer_id: "ada".into(),
             currency: "EUR".into(),
             payment_method: "pm_card_visa".into(),
             lines: lines.collect(),
-            adjustments: Vec::from_iter((discount_minor > 0).then_some(discount))
-        });
+            adjustments: Vec::from_iter((discount_minor > 0).then_some(discount)),
+            ..Default::default()
+        };
         let (to, key) = (fixture.api.order_service(), Uuid::now_v7().to_string());
         let placed = answer(async || {
             let request = to.keyed(message.clone(), &key).unwrap();
-            to.current_orders().place_order(request).await
+            to.order_service().place_order(request).await
         });
         let id = placed.await.unwrap().order.unwrap().order_id;
         Self::of(fixture, &fixture.api.ended(&id).await)

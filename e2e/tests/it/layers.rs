@@ -4,7 +4,6 @@
 //! It reads sources and manifests, not types: a path that begins with `crate::` names the module it
 //! uses, and a dependency's name before `::` is a use of that dependency.
 
-mod released;
 mod schemas;
 mod subjects;
 mod tools;
@@ -88,7 +87,7 @@ fn domain_and_saga_definitions_are_pure() {
 fn only_store_app_and_saga_run_sql() {
     let mut wrong = Vec::new();
     for file in services().flat_map(sources_of) {
-        let may = ["store", "app", "saga", "compat", "startup.rs", "lib.rs"];
+        let may = ["store", "app", "saga", "startup.rs", "lib.rs"];
         if !may.iter().any(|it| file.is_in(it)) && file.text.contains("sqlx::query") {
             wrong.push(file.shown());
         }
@@ -245,7 +244,7 @@ fn sources_of(service: &str) -> Vec<Source> {
         .map(|(file, text)| Source {
             service: service.to_owned(),
             path: file.strip_prefix(&src).unwrap().to_owned(),
-            text: text.replace("crate::layers::", "crate::"),
+            text,
         })
         .collect();
     assert!(found.len() > 5, "no sources in {}", src.display());
@@ -277,11 +276,7 @@ fn without_comments_and_tests(text: &str) -> String {
     let mut parts = text.split("#[cfg(test)]\nmod ");
     let mut code = parts.next().unwrap_or_default().to_owned();
     code.extend(parts.take_while(is_declaration));
-    // A layer re-exports its former names; it does not use them.
-    let lines = code
-        .lines()
-        .filter(|it| !it.trim_start().starts_with("//"))
-        .filter(|it| !it.starts_with("pub use crate::compat::"));
+    let lines = code.lines().filter(|it| !it.trim_start().starts_with("//"));
     lines.collect::<Vec<_>>().join("\n")
 }
 

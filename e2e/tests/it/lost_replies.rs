@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use tercet_contracts::order::v1::{Order, order::State};
 use tercet_harness::stack::Part;
-use tercet_operator::topics;
+use tercet_inspect::topics;
 use tercet_order_model::Service;
 use tercet_testbed::{eventually, kafka};
 use tokio::{task::JoinSet, time::sleep};

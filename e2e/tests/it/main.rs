@@ -60,8 +60,7 @@
 //! * [`wrong_urls`]: a command for staging loses nothing of the live shop that one of its URLs names.
 //!
 //! Beside them: [`compose`], the system in Docker; [`chart`], the Helm chart; [`examples`], those of the
-//! libraries; [`manual`], its quotations; [`layers`], the dependency rules; [`released_api`], programs
-//! that were written for the first release.
+//! libraries; [`manual`], its quotations; [`layers`], the dependency rules.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
@@ -135,7 +134,6 @@ mod refund_crash;
 mod refused_calls;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod release;
-mod released_api;
 mod replacements;
 mod requirements;
 mod restored_database;

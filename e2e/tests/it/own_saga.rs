@@ -5,7 +5,10 @@ mod operating;
 use std::{net::SocketAddr, time::Duration};
 
 use serde_json::Value;
-use tercet_sdk::{Call, Command, Config, Reply, Result, Saga, Service, Sql, Step, Uuid};
+use tercet_sdk::{
+    Call, Config, Result, Saga, Service, Step, Uuid,
+    untyped::{Command, Reply, Sql},
+};
 use tercet_testbed::{
     eventually, kafka,
     local::free_port,

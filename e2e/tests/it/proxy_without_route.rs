@@ -6,8 +6,8 @@ use std::sync::{
 };
 
 use tercet_contracts::{
-    current::payment::v1::{ChargePaymentRequest, payment_service_client::PaymentServiceClient},
     order::v1::order::State,
+    payment::v1::{ChargePaymentRequest, payment_service_client::PaymentServiceClient},
 };
 use tercet_harness::stack::Part;
 use tercet_service_kit::client::Peer;

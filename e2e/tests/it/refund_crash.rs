@@ -5,7 +5,7 @@ use serde_json::Value;
 use sqlx::Row as _;
 use tercet_contracts::order::v1::Order;
 use tercet_harness::stack::Part;
-use tercet_operator::records::ProcessorRecords;
+use tercet_inspect::records::ProcessorRecords;
 use uuid::Uuid;
 
 use crate::{

@@ -3,11 +3,7 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use tercet_contracts::{
-    current::order::v1 as pb,
-    message,
-    order::v1::{Order, order::State},
-};
+use tercet_contracts::order::v1::{self as pb, Order, order::State};
 use tercet_harness::stack::Part;
 use tercet_order_model::{archive, recovery};
 use tercet_testbed::postgres::wait_for_locks;
@@ -214,19 +210,21 @@ async fn buy(fixture: &Fixture) -> Order {
 
 /// Returns the confirmed replacement, or the reason of the refusal.
 async fn replace(fixture: &Fixture, order: &Order) -> Result<Order, String> {
-    let lines = vec![message!(pb::OrderLine {
+    let lines = vec![pb::OrderLine {
         sku: SKU.to_owned(),
-        quantity: 1
-    })];
-    let message = message!(pb::PlaceOrderRequest {
+        quantity: 1,
+        ..Default::default()
+    }];
+    let message = pb::PlaceOrderRequest {
         replaces_order_id: order.order_id.clone(),
         currency: order.currency.clone(),
-        lines
-    });
+        lines,
+        ..Default::default()
+    };
     let (to, key) = (fixture.api.order_service(), Uuid::now_v7().to_string());
     let placed = answer(async || {
         let request = to.keyed(message.clone(), &key).unwrap();
-        to.current_orders().place_order(request).await
+        to.order_service().place_order(request).await
     });
     let placed = placed.await?.order.unwrap();
     let new = fixture.api.ended(&placed.order_id).await;

@@ -5,7 +5,7 @@
 use serde_json::Value;
 use tercet_contracts::order::v1::order::State;
 use tercet_harness::stack::Part;
-use tercet_operator::records::ProcessorRecords;
+use tercet_inspect::records::ProcessorRecords;
 use tercet_order_model::Service;
 use tercet_testbed::eventually;
 
@@ -79,12 +79,8 @@ fn restored_sagas_continue_or_get_stuck_without_double_charges() {
             (stuck.as_array()?.len() == 2).then_some(())
         })
         .await;
-        operator(&fixture, &["turn-back", &turned_back.order_id]).await;
-        operator(
-            &fixture,
-            &["close", &closed.order_id, "--order", "cancelled"],
-        )
-        .await;
+        operator(&fixture, &["compensate", &turned_back.order_id]).await;
+        operator(&fixture, &["close", &closed.order_id, "--as", "undone"]).await;
         for order in &cancelled {
             let ended = fixture.api.ended(&order.order_id).await;
             assert_eq!(ended.state(), State::Cancelled);

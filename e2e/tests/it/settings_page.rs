@@ -20,11 +20,6 @@ The text below a table names the settings that are only variables. [Connect](../
 A service of [the SDK](../../libs/sdk/README.md) has no `--help`. One named `trips` reads `TRIPS_DATABASE_URL`, \
 `TRIPS_MIGRATE_URL`, `TRIPS_GRPC_ADDR`, `TRIPS_ADMIN_ADDR`, `TRIPS_POOL_SIZE`, `TRIPS_HANDLER_TIMEOUT_MS`, `TRIPS_STATEMENT_TIMEOUT_MS`, `TRIPS_ISOLATION` and `TRIPS_RETENTION_DAYS`.
 
-Three settings also work under their former names, as variables and as flags: \
-`ORDER_HOLD_TTL_SECONDS` is `ORDER_RESERVATION_TTL_SECONDS`, `ORDER_ALLOW_SHORT_HOLD` is \
-`ORDER_ALLOW_SHORT_RESERVATION`, and `INVENTORY_HOLD_MAX_SECONDS` is `INVENTORY_RESERVATION_MAX_SECONDS`. \
-A service does not start if the two variables of a setting have different values.
-
 The chart's settings are in [values.yaml](../../deploy/helm/tercet/values.yaml), and \
 Compose's ports in [docker-compose.yml](../../docker-compose.yml).
 ";

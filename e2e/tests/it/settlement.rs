@@ -7,7 +7,7 @@ use serde_json::Value;
 use sqlx::{Connection as _, PgConnection};
 use tercet_contracts::order::v1::Order;
 use tercet_harness::stack::Part;
-use tercet_operator::audit;
+use tercet_inspect::audit;
 use tercet_testbed::eventually;
 use tokio::process::Command;
 use uuid::Uuid;

@@ -1,9 +1,9 @@
 //! What a shop with a Stripe account meets: the Payment Element's tokens, the limit on reads, and `make stripe-check`.
 
 use serde_json::Value;
-use tercet_contracts::{current::order::v1 as pb, message, order::v1::Order};
+use tercet_client::call;
+use tercet_contracts::order::v1::{self as pb, Order};
 use tercet_harness::stack::Part;
-use tercet_operator::call;
 use tercet_testbed::eventually;
 use tokio::process::Command;
 
@@ -99,7 +99,10 @@ fn client_cannot_spend_the_accounts_reads() {
         fixture.api.offer(SKU, 10).await;
         let order = pay(&fixture, CHALLENGED, true).await;
         let (service, order_id) = (fixture.api.order_service(), order.order_id.clone());
-        let check = message!(pb::CheckChallengeRequest { order_id });
+        let check = pb::CheckChallengeRequest {
+            order_id,
+            ..Default::default()
+        };
         let is_idle = "SELECT FROM payments WHERE next_attempt_at > now() + interval '1 minute'";
         let asks = async || -> i64 {
             let asks =
@@ -113,7 +116,7 @@ fn client_cannot_spend_the_accounts_reads() {
                 "the saga has asked, and the payment is idle",
                 SOON,
                 async || {
-                    let checked = call!(service, current_orders.check_challenge, check.clone());
+                    let checked = call!(service, order_service.check_challenge, check.clone());
                     checked.await.ok()?;
                     let idle = sqlx::query(is_idle).fetch_optional(&fixture.pools.payment);
                     idle.await.unwrap()?;

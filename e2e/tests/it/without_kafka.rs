@@ -3,12 +3,12 @@
 //! The timers of the waiting sagas are later than the end of the test, so none of them can finish by its own next repeat.
 
 use serde_json::Value;
+use tercet_client::call;
 use tercet_contracts::{
-    current::order::v1::CheckChallengeRequest, message, order::v1::Order,
+    order::v1::{CheckChallengeRequest, Order},
     payment::v1::RefundPartRequest,
 };
 use tercet_harness::stack::{Broker, Part, Timings};
-use tercet_operator::call;
 use tercet_testbed::{eventually, local::LocalKafka};
 use uuid::Uuid;
 
@@ -142,8 +142,11 @@ impl Waits {
     async fn end_challenges(&self, fixture: &Fixture) {
         fixture.authenticate(&self.checked, "succeeded").await;
         let (service, order_id) = (fixture.api.order_service(), self.checked.order_id.clone());
-        let check = message!(CheckChallengeRequest { order_id });
-        call!(service, current_orders.check_challenge, check)
+        let check = CheckChallengeRequest {
+            order_id,
+            ..Default::default()
+        };
+        call!(service, order_service.check_challenge, check)
             .await
             .unwrap();
         fixture
@@ -241,7 +244,11 @@ async fn begin_refund(fixture: &Fixture, order: &Order, amount_minor: i64) {
         actor: "e2e".to_owned(),
         reason: "a scratch".to_owned(),
     };
-    let begun = answer(async || to.payments().refund_part(to.request(refund.clone())).await);
+    let begun = answer(async || {
+        to.payment_service()
+            .refund_part(to.request(refund.clone()))
+            .await
+    });
     begun.await.unwrap();
 }
 

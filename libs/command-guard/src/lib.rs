@@ -4,7 +4,6 @@
 mod admission;
 mod backward;
 mod command;
-mod compat;
 mod error;
 mod forward;
 mod lock;
@@ -14,8 +13,6 @@ mod row;
 pub use admission::{Admission, BackwardAdmission};
 pub use backward::{admit_backward, admit_backward_all};
 pub use command::{CommandKey, Direction};
-#[doc(hidden)]
-pub use compat::Decision;
 pub use error::Error;
 pub use forward::{admit_forward, admit_forward_all};
 pub use lock::lock_step;

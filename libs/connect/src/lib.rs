@@ -3,8 +3,6 @@
 
 #[cfg(feature = "clap")]
 pub mod arguments;
-#[cfg(feature = "kafka")]
-mod compat;
 pub mod environment;
 mod exposure;
 #[cfg(feature = "grpc")]

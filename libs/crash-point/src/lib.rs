@@ -1,17 +1,11 @@
 #![doc = include_str!("../README.md")]
 #![warn(missing_docs)]
 
-mod compat;
 mod halt;
 mod trigger;
 
 use std::sync::LazyLock;
 
-#[allow(deprecated, reason = "the former name keeps working")]
-#[doc(hidden)]
-pub use compat::close;
-#[doc(hidden)]
-pub use compat::work;
 pub use halt::halt_this_thread_after;
 use opentelemetry::{KeyValue, global, metrics::Counter};
 use sqlx::{Postgres, Transaction};

@@ -7,22 +7,6 @@ pub enum Error {
     /// PostgreSQL returned an error or could not be reached.
     #[error("the inbox's database query failed")]
     Database(#[from] sqlx::Error),
-    /// A command's guard was deleted while it was in use. See [`tercet_command_guard::Error::GuardDeleted`].
-    #[error("the guard of command {command_id} was deleted while it was in use")]
-    GuardVanished {
-        /// The id of the command whose guard was deleted.
-        command_id: String,
-    },
-    /// There is no open command to store an outcome for. See [`tercet_command_guard::Error::NotOpen`].
-    #[error("saga {saga_id} has no open {direction} command for step {step}")]
-    NotOpen {
-        /// The saga's id.
-        saga_id: uuid::Uuid,
-        /// The step's name.
-        step: String,
-        /// The command's direction, `FORWARD` or `BACKWARD`.
-        direction: &'static str,
-    },
     /// Kafka did not return a topic's oldest record, so no inbox row was deleted.
     #[error("inbox not purged: cannot read the oldest record of topic {topic}: {why}")]
     RetentionUnknown {
@@ -61,18 +45,6 @@ pub enum Error {
         #[source]
         source: crate::BoxError,
     },
-    /// A command's stored outcome cannot be parsed. See [`tercet_command_guard::Error::CorruptOutcome`].
-    #[error("the stored outcome of command {command_id} cannot be parsed")]
-    CorruptOutcome {
-        /// The id of the command whose outcome is corrupt.
-        command_id: String,
-        /// The parser's error.
-        #[source]
-        source: serde_json::Error,
-    },
-    /// The command guard returned an error that has no variant here.
-    #[error(transparent)]
-    Guard(tercet_command_guard::Error),
 }
 
 impl Error {
@@ -84,16 +56,11 @@ impl Error {
                 .as_database_error()
                 .and_then(sqlx::error::DatabaseError::code)
                 .is_some_and(|code| code.starts_with("22") || code.starts_with("23")),
-            Self::Guard(error) => error.is_transient(),
-            Self::GuardVanished { .. }
-            | Self::NotRedriven { .. }
+            Self::NotRedriven { .. }
             | Self::Thread(_)
             | Self::ThreadDied
             | Self::RetentionUnknown { .. } => true,
-            Self::NotOpen { .. }
-            | Self::CorruptOutcome { .. }
-            | Self::NoDeadLetter { .. }
-            | Self::DeadLetterTooOld { .. } => false,
+            Self::NoDeadLetter { .. } | Self::DeadLetterTooOld { .. } => false,
         }
     }
 }

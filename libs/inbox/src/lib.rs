@@ -1,7 +1,6 @@
 #![doc = include_str!("../README.md")]
 #![warn(missing_docs)]
 
-mod compat;
 mod consumer;
 pub mod dead_letters;
 mod dedupe;
@@ -12,9 +11,6 @@ mod oldest_record;
 mod retention;
 mod structured;
 
-#[allow(deprecated, reason = "the former name keeps working")]
-#[doc(hidden)]
-pub use compat::{GUARD_SCHEMA, guard};
 pub use consumer::{Consumer, ConsumerOptions, Health};
 pub use dedupe::{RECORD_ALL, Seen, record, record_all};
 pub use envelope::Envelope;

@@ -3,7 +3,6 @@
 
 mod by_index;
 mod cloud_events;
-mod compat;
 pub mod debezium;
 mod enqueue;
 mod error;

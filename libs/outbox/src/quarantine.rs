@@ -8,8 +8,6 @@ use sqlx::{AssertSqlSafe, FromRow, PgConnection, Row as _, postgres::PgRow};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-#[doc(hidden)]
-pub use crate::compat::Decision;
 use crate::{Error, by_index};
 
 /// The stand-in's id is the `UUIDv5` of this name in the namespace of the discarded event's id.

@@ -7,8 +7,6 @@
 use sqlx::{FromRow, PgConnection, Row as _, postgres::PgRow};
 use time::OffsetDateTime;
 
-#[doc(hidden)]
-pub use crate::compat::{Queued, queue_batch, unpublished};
 use crate::{Error, by_index};
 
 /// A summary of the stored events of a period.

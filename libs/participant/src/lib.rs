@@ -1,7 +1,6 @@
 #![doc = include_str!("../README.md")]
 #![warn(missing_docs)]
 
-mod compat;
 mod error;
 mod event;
 mod handler;
@@ -9,8 +8,6 @@ mod participant;
 #[cfg(feature = "protocol")]
 pub mod protocol;
 
-#[doc(hidden)]
-pub use compat::Call;
 pub use error::Error;
 pub use event::{
     COMMAND_ID_HEADER, CORRELATION_ID_HEADER, Event, FINAL, INFO, OUTCOME_HEADER, OpenCommand,

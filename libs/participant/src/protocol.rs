@@ -6,7 +6,7 @@
 //! use tercet_grpc_status::FieldViolations;
 //! use tercet_participant::protocol::{command_ack, command_key, complete, status};
 //! use tercet_participant::{Endpoint, Error, Handler};
-//! use tercet_protocol::current::v1::{CommandAck, CommandContext, Direction};
+//! use tercet_protocol::v1::{CommandAck, CommandContext, Direction};
 //! use tonic::{Request, Status};
 //!
 //! /// prost generates this from your `.proto` file.
@@ -38,7 +38,7 @@ use tercet_grpc_status::FieldViolations;
 use tercet_protocol::{
     ERRORS,
     command::{Context, stale_epoch, step_already_undone},
-    current::v1::{CommandAck, CommandContext, DecidedOutcome, Direction},
+    v1::{CommandAck, CommandContext, DecidedOutcome, Direction},
 };
 use tercet_service_kit::server::{deadline, internal, unavailable};
 use tonic::{Request, Status};

@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use crate::{
     ERRORS,
-    current::v1::{CommandAck, CommandContext, DecidedOutcome, Direction, command_ack::State},
+    v1::{CommandAck, CommandContext, DecidedOutcome, Direction, command_ack::State},
 };
 
 /// `ErrorInfo.reason`: another orchestrator has resumed the saga under a higher epoch.

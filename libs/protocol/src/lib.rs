@@ -1,19 +1,13 @@
 #![doc = include_str!("../README.md")]
 
 pub mod command;
-mod compat;
-pub mod current;
 pub mod request;
 pub mod wkt;
 
 use tercet_grpc_status::ErrorDomain;
 
-#[doc(hidden)]
-pub use compat::v1;
-
-/// The types that cannot gain a field: those of commands, and `SagaAdminService` as it was released.
-/// [`current`] exports the ones that have no newer form.
-mod fixed {
+/// The commands of sagas, their outcomes, and the administration of sagas.
+pub mod v1 {
     tonic::include_proto!("tercet.saga.v1");
 }
 

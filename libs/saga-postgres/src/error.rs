@@ -1,7 +1,5 @@
 //! The errors of the engine.
 
-use std::time::Duration;
-
 use tercet_saga::{DefinitionId, Unrunnable};
 use uuid::Uuid;
 
@@ -140,15 +138,6 @@ pub enum Error {
     /// The saga's data cannot be written as JSON.
     #[error("the saga's data cannot be written as JSON")]
     Encode(#[from] serde_json::Error),
-    /// This error is not returned any more. A transaction that waits for an unresponsive database ends with
-    /// [`Database`](Self::Database), and the engine continues.
-    #[deprecated(since = "0.1.1", note = "not returned any more")]
-    #[error("the sagas' database has not answered for {after:?}")]
-    Silent {
-        /// The time that the engine waited, which is
-        /// [`EngineOptions::answer_timeout`](crate::EngineOptions::answer_timeout).
-        after: Duration,
-    },
     /// The task ended without a result: it panicked, or the process is shutting down.
     #[error("the task was aborted")]
     Aborted(#[source] tokio::task::JoinError),
@@ -181,7 +170,6 @@ impl Error {
     }
 
     /// Returns whether trying again, unchanged, may help.
-    #[expect(deprecated, reason = "`Silent` is still a variant")]
     pub fn is_transient(&self) -> bool {
         match self {
             Self::Database(_)
@@ -191,7 +179,6 @@ impl Error {
             | Self::Local { .. }
             | Self::NotAlone { .. }
             | Self::Panicked { .. }
-            | Self::Silent { .. }
             | Self::Aborted(_) => true,
             Self::Unknown { .. }
             | Self::SubjectBusy { .. }

@@ -3,7 +3,6 @@
 
 pub mod admin;
 mod admission;
-mod compat;
 mod delivery;
 mod engine;
 mod error;
@@ -26,9 +25,6 @@ mod transitions;
 mod watchers;
 
 pub use admission::{Admission, AdmissionLimits, Overloaded};
-#[allow(deprecated, reason = "the former name keeps working")]
-#[doc(hidden)]
-pub use compat::Fed;
 pub use delivery::Delivery;
 pub use engine::{AnyKind, Engine, EngineBuilder, FollowUp, Starting};
 pub use error::Error;
@@ -36,7 +32,7 @@ pub use intervention::{Action, Intervention, Refusal};
 pub use options::EngineOptions;
 pub use outline::{Outline, StepOutline};
 pub use participants::{
-    Abandoned, Ack, BoxError, CallError, LocalStep, OnCommit, OtherVersion, OutcomeEvent, Outgoing,
+    Abandoned, Ack, BoxError, LocalStep, OnCommit, OtherVersion, OutcomeEvent, Outgoing,
     Participants, ParticipantsFn, ReadError, SagaRef, SendError, Stuck, participants_fn,
 };
 pub use store::{CORRUPT_ROW, INBOX_NAME, UNKNOWN_DEFINITION};

@@ -35,7 +35,7 @@ use crate::{
     metrics::Metrics,
     options::EngineOptions,
     parking::Unreachable,
-    participants::{Ack, CallError, OutcomeEvent, SendError},
+    participants::{Ack, OutcomeEvent, SendError},
     queue::Queue,
     registry::Command,
     store::SendFault,
@@ -166,7 +166,7 @@ impl Sender {
         } = queued;
         let (step, again) = (command.step, command.again);
         let mut answer = self.call(&command).await;
-        let was_connected = !matches!(answer, Err(CallError::Send(SendError::CannotConnect(_))));
+        let was_connected = !matches!(answer, Err(SendError::CannotConnect(_)));
         self.unreachable()
             .record(Instant::now(), step, was_connected);
         if !was_connected {
@@ -183,7 +183,7 @@ impl Sender {
         }
         let span = kind.span(&saga, "answer");
         // A resumed saga may need an ack before it gives up: see `Rules::SDK`.
-        if command.epoch > 1 && matches!(answer, Err(CallError::HandlerFailed(_))) {
+        if command.epoch > 1 && matches!(answer, Err(SendError::HandlerFailed(_))) {
             let ack = self.save_answer(saga.saga_id, command.id.clone(), Ok(Ack::InProgress));
             ack.instrument(span.clone()).await;
         }
@@ -191,14 +191,14 @@ impl Sender {
         save.instrument(span).await;
     }
 
-    async fn call(&self, command: &Command) -> Result<Ack, CallError> {
+    async fn call(&self, command: &Command) -> Result<Ack, SendError> {
         // A participant that never answers must not keep its permit, nor delay a shutdown.
         let limit = self.send_timeout;
         // The limit starts with the send, not at the crash point before it.
         let send = async { timeout(limit, command.call()).await };
-        let answer = around("saga.send", send).await.unwrap_or_else(|_| {
-            Err(SendError::NoAck(format!("no answer within {limit:?}")).into())
-        });
+        let answer = around("saga.send", send)
+            .await
+            .unwrap_or_else(|_| Err(SendError::NoAck(format!("no answer within {limit:?}"))));
         let result = result_label(&answer);
         self.metrics.sent(command.step, command.direction, result);
         answer
@@ -207,7 +207,7 @@ impl Sender {
     /// Repeats an acknowledged command until the answer is an outcome or an error. The saga gets that like any other
     /// answer, because a participant may report an error only once. The acks in between are not saved, and count as no
     /// attempts. When other commands need the permit, the saga's timer asks instead.
-    async fn ask_while_events_are_late(&self, command: &Command) -> Option<Result<Ack, CallError>> {
+    async fn ask_while_events_are_late(&self, command: &Command) -> Option<Result<Ack, SendError>> {
         let until = Instant::now() + ASK_FOR_MAX;
         for pause in ASK_AFTER_MS.map(Duration::from_millis) {
             let are_late = self.gate.window().events_are_late(Instant::now());
@@ -223,15 +223,16 @@ impl Sender {
         None
     }
 
-    async fn save_answer(&self, saga_id: Uuid, command_id: String, answer: Result<Ack, CallError>) {
+    async fn save_answer(&self, saga_id: Uuid, command_id: String, answer: Result<Ack, SendError>) {
         if let Err(error) = &answer {
             tracing::info!(tercet.command.id = command_id, %error, "command not acknowledged");
         }
         let (command, is_open) = (command_id.clone(), is_progress(&answer));
-        let answer = answer.map_err(SendError::from);
         // Not an outage: that is no error of this step, and would add a line to every saga.
         let mut error_text = match &answer {
-            Err(SendError::NoAck(text) | SendError::Rejected(text)) => Some(redact(text)),
+            Err(
+                SendError::NoAck(text) | SendError::HandlerFailed(text) | SendError::Rejected(text),
+            ) => Some(redact(text)),
             _ => None,
         };
         let input = match answer {
@@ -296,7 +297,7 @@ fn input_of(command_id: String, error: SendError) -> Input<&'static OutcomeEvent
             };
         }
         SendError::AlreadyUndone => return Input::AlreadyUndone { command_id },
-        SendError::NoAck(_) => SendFailure::NoAck,
+        SendError::NoAck(_) | SendError::HandlerFailed(_) => SendFailure::NoAck,
         SendError::CannotConnect(_) => SendFailure::CannotConnect,
         SendError::Rejected(why) => SendFailure::Rejected(redact(&why)),
     };
@@ -304,26 +305,23 @@ fn input_of(command_id: String, error: SendError) -> Input<&'static OutcomeEvent
 }
 
 /// Returns whether the answer says only that the participant has the command, and no outcome yet.
-fn is_only_an_ack(answer: &Result<Ack, CallError>) -> bool {
+fn is_only_an_ack(answer: &Result<Ack, SendError>) -> bool {
     matches!(answer, Ok(Ack::Accepted | Ack::InProgress))
 }
 
 /// Returns whether the ack carries a progress event, which says why the command is still open. The ack of every repeat
 /// carries it, so it is no sign of a missed event.
-fn is_progress(answer: &Result<Ack, CallError>) -> bool {
+fn is_progress(answer: &Result<Ack, SendError>) -> bool {
     matches!(answer, Ok(Ack::Decided(event)) if event.headers.get("ce_outcome").is_some_and(|kind| kind == "info"))
 }
 
 /// Returns the value of the label `result` in the metric of sent commands.
-fn result_label(answer: &Result<Ack, CallError>) -> &'static str {
-    match answer
-        .as_ref()
-        .map_err(|error| SendError::from(error.clone()))
-    {
+fn result_label(answer: &Result<Ack, SendError>) -> &'static str {
+    match answer {
         Ok(Ack::Accepted) => "accepted",
         Ok(Ack::Decided(_)) if !is_progress(answer) => "decided",
         Ok(Ack::InProgress | Ack::Decided(_)) => "in_progress",
-        Err(SendError::NoAck(_)) => "no_ack",
+        Err(SendError::NoAck(_) | SendError::HandlerFailed(_)) => "no_ack",
         Err(SendError::CannotConnect(_)) => "cannot_connect",
         Err(SendError::Rejected(_)) => "rejected",
         Err(SendError::StaleEpoch { .. }) => "stale_epoch",

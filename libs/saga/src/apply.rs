@@ -45,7 +45,7 @@ impl<S: Saga> Outstanding<'_, S> {
             return self.late(command_id, "its command is not outstanding");
         }
         let is_after_gap =
-            self.next.definition.rules.catches_up && self.next.no_engine_was_running();
+            self.next.definition.has_sdk_rules() && self.next.no_engine_was_running();
         if is_after_gap {
             self.suspect_restore();
         }
@@ -86,7 +86,7 @@ impl<S: Saga> Outstanding<'_, S> {
 
     /// The row may come from a backup, so an ack that it has saved proves nothing.
     pub(crate) fn suspect_restore(&mut self) {
-        if !self.next.definition.rules.catches_up || !self.next.is_before_pivot(self.step) {
+        if !self.next.definition.has_sdk_rules() || !self.next.is_before_pivot(self.step) {
             return;
         }
         self.next.instance.epoch = self.next.instance.epoch.max(2);
@@ -179,7 +179,7 @@ impl<S: Saga> Outstanding<'_, S> {
         self.next.credit_queue_time(self.step);
         // The earlier sends may have been lost: the work may have started only now.
         self.next.instance.asks = 0;
-        if !self.next.definition.rules.counts_errors_across_acks {
+        if !self.next.definition.has_sdk_rules() {
             self.forget_errors();
         }
         let why = self.next.lasting_reason(self.step);
@@ -205,7 +205,7 @@ impl<S: Saga> Outstanding<'_, S> {
         }
         let (is_asleep, is_before_pivot) =
             (self.next.is_asleep(), self.next.is_before_pivot(self.step));
-        let outlasts_rejections = self.next.definition.rules.outlasts_rejections;
+        let outlasts_rejections = self.next.definition.has_sdk_rules();
         match self.next.instance.stuck_reason.as_deref() {
             Some(COMMAND_REJECTED)
                 if outlasts_rejections && !was_asleep && (is_before_pivot || is_asleep) =>
@@ -231,9 +231,7 @@ impl<S: Saga> Outstanding<'_, S> {
             return Judgement::Ignored;
         }
         self.next.credit_queue_time(self.step);
-        if matches!(kind, SendFailure::Rejected(_))
-            && self.next.definition.rules.outlasts_rejections
-        {
+        if matches!(kind, SendFailure::Rejected(_)) && self.next.definition.has_sdk_rules() {
             // As after a restore, only an ack lets the saga give this step up.
             self.suspect_restore();
         }
@@ -291,7 +289,7 @@ impl<S: Saga> Outstanding<'_, S> {
     }
 
     fn attempts_exhausted(&mut self, attempt: u32, may_give_up: bool) {
-        let detail = if self.next.definition.rules.counts_errors_across_acks {
+        let detail = if self.next.definition.has_sdk_rules() {
             format!("{attempt} attempts have failed")
         } else {
             format!("{attempt} consecutive sends without an ack")

@@ -155,7 +155,7 @@ impl<S: Saga> TransitionBuilder<'_, S> {
 
     /// The raised epoch shows it, because it lasts for later steps.
     pub(crate) fn may_be_restored(&self) -> bool {
-        self.definition.rules.catches_up && self.instance.epoch > 1
+        self.definition.has_sdk_rules() && self.instance.epoch > 1
     }
 }
 

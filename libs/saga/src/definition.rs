@@ -164,7 +164,7 @@ impl<S: Saga> Definition<S> {
     pub fn lacks_may_wait(&self, step: &str, reason: &str) -> bool {
         self.find(step).is_some_and(|(_, step)| {
             let is_long = S::LONG_WAITS.contains(&reason) && step.class != Class::Compensatable;
-            self.rules.waits_from_pivot
+            self.has_sdk_rules()
                 && ![OUTCOME_PENDING, CALL_QUEUED].contains(&reason)
                 && step.is_command()
                 && !(step.has_wait_limit() || is_long)
@@ -172,9 +172,13 @@ impl<S: Saga> Definition<S> {
         })
     }
 
+    pub(crate) fn has_sdk_rules(&self) -> bool {
+        self.rules == Rules::SDK
+    }
+
     /// Only a repeated command learns that it is queued, so that must happen within a short budget too.
     pub(crate) fn first_try(&self, step: &Step<S>, direction: Direction) -> Duration {
-        if self.rules.outlasts_rejections {
+        if self.has_sdk_rules() {
             self.timing.first_try.min(self.budget(step, direction) / 2)
         } else {
             self.timing.first_try
@@ -192,7 +196,7 @@ impl<S: Saga> Definition<S> {
         let is_late = later(saga.started_at, self.budget_before_pivot()) <= now;
         let is_overdue = (self.deadline).is_some_and(|limit| later(saga.started_at, limit) <= now);
         let has_history = |step: &Step<S>| step.is_conditional() || step.is_wait();
-        (is_late && self.rules.outlasts_rejections)
+        (is_late && self.has_sdk_rules())
             || is_overdue
             || (saga.learned.is_some() && self.needs_former_data())
             || self.steps.iter().any(has_history)
@@ -201,11 +205,10 @@ impl<S: Saga> Definition<S> {
     /// How long after the saga's start the common budget ends for this step. What earlier steps may spend outside that
     /// budget is added.
     pub(crate) fn common_budget(&self, step: &Step<S>, data: &S::Data) -> Duration {
-        let is_default =
-            self.timing.before_pivot.is_none() && S::budget_before_pivot() == BUDGET_BEFORE_PIVOT;
+        let is_default = self.stated_budget_before_pivot().is_none();
         let outside = |step: &Step<S>| {
             let stated = self.stated_budget(step, Direction::Forward);
-            stated.filter(|_| self.rules.prefers_stated_budgets && is_default)
+            stated.filter(|_| self.has_sdk_rules() && is_default)
         };
         if outside(step).is_some() {
             return Duration::MAX;
@@ -230,11 +233,9 @@ impl<S: Saga> Definition<S> {
     }
 
     fn error_limit(&self, step: &Step<S>, is_time_stated: bool) -> Option<u32> {
-        let general = self.timing.attempts_max;
-        let is_unlimited = self.rules.prefers_stated_budgets
-            && is_time_stated
-            && general == Timing::default().attempts_max;
-        step.attempts_max.or((!is_unlimited).then_some(general))
+        let is_unlimited = self.has_sdk_rules() && is_time_stated;
+        let default = (!is_unlimited).then_some(Timing::DEFAULT_ATTEMPTS_MAX);
+        step.attempts_max.or(self.timing.attempts_max).or(default)
     }
 
     /// Returns the steps whose commands are retried for their whole budget, however many errors they get: see
@@ -267,25 +268,26 @@ impl<S: Saga> Definition<S> {
     /// How long `step` may be outstanding in `direction`.
     pub(crate) fn budget(&self, step: &Step<S>, direction: Direction) -> Duration {
         self.stated_budget(step, direction)
-            .unwrap_or(self.timing.budget_default)
+            .unwrap_or(Timing::DEFAULT_BUDGET)
     }
 
-    /// `None` if neither the step nor the timing changes the default.
+    /// `None` if neither the step nor the timing states one.
     pub(crate) fn stated_budget(&self, step: &Step<S>, direction: Direction) -> Option<Duration> {
-        let general = self.timing.budget_default;
-        let general = (general != Timing::default().budget_default).then_some(general);
         match direction {
             Direction::Forward => self.timing.budget_of(step.name).or(step.budget),
             Direction::Backward => None,
         }
-        .or(general)
+        .or(self.timing.budget_default)
     }
 
     /// How long all steps before the pivot may take together.
     pub(crate) fn budget_before_pivot(&self) -> Duration {
-        self.timing
-            .before_pivot
-            .unwrap_or_else(S::budget_before_pivot)
+        self.stated_budget_before_pivot()
+            .unwrap_or(BUDGET_BEFORE_PIVOT)
+    }
+
+    pub(crate) fn stated_budget_before_pivot(&self) -> Option<Duration> {
+        self.timing.before_pivot.or_else(S::budget_before_pivot)
     }
 }
 

@@ -3,7 +3,6 @@
 
 mod apply;
 mod builder;
-mod compat;
 mod data;
 mod deadlines;
 mod definition;
@@ -25,9 +24,6 @@ mod terms;
 pub mod testing;
 mod transition;
 
-#[allow(deprecated, reason = "the former name keeps working")]
-#[doc(hidden)]
-pub use compat::UnknownWord;
 pub use data::lost_fields;
 pub use definition::{Definition, DefinitionId};
 pub use effect::{

@@ -59,7 +59,7 @@ impl<S: Saga> Outstanding<'_, S> {
             return Ok(Judgement::Ignored);
         }
         self.next.credit_queue_time(self.step);
-        if self.next.definition.rules.replaces_refused_commands && self.was_refused() {
+        if self.next.definition.has_sdk_rules() && self.was_refused() {
             self.next
                 .clear_stuck("a new command replaces the refused one");
             self.next.instance.command_id = Some(self.next_command_id());

@@ -14,9 +14,6 @@ use std::time::Duration;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-#[allow(deprecated, reason = "the former name keeps working")]
-#[doc(hidden)]
-pub use crate::compat::Leave;
 use crate::{definition::DefinitionId, instance::Status, retry::later};
 
 /// The columns of a saga's row that [`decide`] needs.

@@ -26,16 +26,15 @@ pub struct Timing {
     /// The longest wait while the participant cannot be connected to.
     pub cap_cannot_connect: Duration,
     /// The number of consecutive sends without an ack before the step is given up or flagged stuck.
-    ///
-    /// Under [`Rules::SDK`](crate::Rules::SDK), 12 counts as not set, and does not end a step with a stated budget.
-    /// [`Step::attempts_max`](crate::Step::attempts_max) does.
-    pub attempts_max: u32,
+    /// Without it, the limit is [12](Self::DEFAULT_ATTEMPTS_MAX), which under [`Rules::SDK`](crate::Rules::SDK) does not
+    /// end a step with a stated budget.
+    pub attempts_max: Option<u32>,
     /// The wait from an ack to the next send, which asks for the outcome. It doubles each time.
     pub ask_first: Duration,
     /// The longest wait between two sends that ask for the outcome.
     pub ask_cap: Duration,
-    /// The budget of steps that set none, and of every undo.
-    pub budget_default: Duration,
+    /// The budget of steps that set none, and of every undo. Without it, that is [five minutes](Self::DEFAULT_BUDGET).
+    pub budget_default: Option<Duration>,
     /// If it is set, this budget overrides [`Saga::budget_before_pivot`](crate::Saga::budget_before_pivot).
     pub before_pivot: Option<Duration>,
     /// These budgets, by step name, override those that the steps set themselves.
@@ -49,10 +48,10 @@ impl Default for Timing {
             cap_before_pivot: Duration::from_secs(30),
             cap_elsewhere: Duration::from_hours(1),
             cap_cannot_connect: Duration::from_secs(2),
-            attempts_max: 12,
+            attempts_max: None,
             ask_first: Duration::from_secs(1),
             ask_cap: Duration::from_secs(30),
-            budget_default: Duration::from_mins(5),
+            budget_default: None,
             before_pivot: None,
             budgets: BTreeMap::new(),
         }
@@ -60,6 +59,11 @@ impl Default for Timing {
 }
 
 impl Timing {
+    /// The limit of errors if none is stated.
+    pub const DEFAULT_ATTEMPTS_MAX: u32 = 12;
+    /// The budget of a step or an undo if none is stated.
+    pub const DEFAULT_BUDGET: Duration = Duration::from_mins(5);
+
     /// Overrides the budget that the step itself sets.
     #[must_use]
     pub fn budget(mut self, step: impl Into<String>, budget: Duration) -> Self {
@@ -83,11 +87,14 @@ impl Timing {
             ("cap_cannot_connect", self.cap_cannot_connect),
             ("ask_first", self.ask_first),
             ("ask_cap", self.ask_cap),
-            ("budget_default", self.budget_default),
+            (
+                "budget_default",
+                self.budget_default.unwrap_or(Self::DEFAULT_BUDGET),
+            ),
         ];
         match waits.into_iter().find(|(_, wait)| wait.is_zero()) {
             Some((setting, _)) => Err(DefinitionError::ZeroWait { setting }),
-            None if self.attempts_max == 0 => Err(DefinitionError::ZeroWait {
+            None if self.attempts_max == Some(0) => Err(DefinitionError::ZeroWait {
                 setting: "attempts_max",
             }),
             None => Ok(()),

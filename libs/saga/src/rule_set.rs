@@ -4,31 +4,10 @@
 /// their replies chooses the set: [`Reply::RULES`](crate::Reply::RULES).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-#[allow(
-    clippy::struct_excessive_bools,
-    reason = "released methods set each one alone"
-)]
-pub struct Rules {
-    pub(crate) replaces_refused_commands: bool,
-    pub(crate) counts_errors_across_acks: bool,
-    pub(crate) catches_up: bool,
-    pub(crate) prefers_stated_budgets: bool,
-    /// Only together with `catches_up`.
-    pub(crate) outlasts_rejections: bool,
-    pub(crate) waits_from_pivot: bool,
-}
-
-impl Rules {
+pub enum Rules {
     /// These rules are for participants that retry a command themselves once they have acked it. An ack resets the
     /// count of errors, an operator's retry repeats the same command, and the first limit that is reached ends a step.
-    pub const PLAIN: Self = Self {
-        replaces_refused_commands: false,
-        counts_errors_across_acks: false,
-        catches_up: false,
-        prefers_stated_budgets: false,
-        outlasts_rejections: false,
-        waits_from_pivot: false,
-    };
+    PLAIN,
 
     /// These rules are for the participants of `tercet-sdk`. Six rules differ from [`PLAIN`](Self::PLAIN).
     ///
@@ -53,15 +32,6 @@ impl Rules {
     ///
     /// **No default cuts short a budget that a [step](crate::Step::budget) or the [`Timing`](crate::Timing) states.**
     /// Such a step is outside the default [common budget](crate::Saga::budget_before_pivot), and the default
-    /// [limit of errors](crate::Timing::attempts_max) ends neither it nor a sleep. Each of these two still applies if
-    /// it differs from its default. [`Timing::before_pivot`](crate::Timing::before_pivot) and
-    /// [`Step::attempts_max`](crate::Step::attempts_max) always apply.
-    pub const SDK: Self = Self {
-        replaces_refused_commands: true,
-        counts_errors_across_acks: true,
-        catches_up: true,
-        prefers_stated_budgets: true,
-        outlasts_rejections: true,
-        waits_from_pivot: true,
-    };
+    /// [limit of errors](crate::Timing::attempts_max) ends neither it nor a sleep. A limit that you state always applies.
+    SDK,
 }

@@ -6,6 +6,7 @@ use sha2::{Digest, Sha256};
 
 use crate::{
     error::DefinitionError,
+    rule_set::Rules,
     step::{Action, Class, Otherwise, Reply as _, Saga, Step, Undo, WaitLimit},
 };
 
@@ -131,7 +132,7 @@ pub(crate) fn undos<S: Saga>(steps: &[Step<S>]) -> Result<(), DefinitionError> {
 pub(crate) fn waits<S: Saga>(steps: &[Step<S>]) -> Result<(), DefinitionError> {
     let cannot_wait = |step: &&Step<S>| {
         let is_allowed = step.is_command()
-            && (step.class == Class::Compensatable || S::Reply::RULES.waits_from_pivot);
+            && (step.class == Class::Compensatable || S::Reply::RULES == Rules::SDK);
         let is_zero = matches!(step.wait_max, Some(WaitLimit::Fixed(Duration::ZERO)));
         is_zero || (step.wait_max.is_some() && !is_allowed)
     };

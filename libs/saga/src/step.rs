@@ -66,9 +66,10 @@ pub trait Saga: Send + Sync + 'static + Sized {
     }
 
     /// Returns how long all steps before the pivot may take together before the saga compensates. Delays, waits and
-    /// queues extend this budget or end it. For a limit that always holds, use [`DEADLINE`](Self::DEADLINE).
-    fn budget_before_pivot() -> Duration {
-        BUDGET_BEFORE_PIVOT
+    /// queues extend this budget or end it.
+    /// Without one, it is eight minutes. For a limit that always holds, use [`DEADLINE`](Self::DEADLINE).
+    fn budget_before_pivot() -> Option<Duration> {
+        None
     }
 
     /// Returns the name under which a saga with this data is stored. Implement it, with [`steps_of`](Self::steps_of),
@@ -386,7 +387,7 @@ impl<S: Saga> Step<S> {
     /// it.
     ///
     /// The [common budget](Saga::budget_before_pivot) and the limit of errors can end the step earlier. In the SDK they
-    /// do so [only if you have changed them](Rules::SDK).
+    /// do so [only if you state them](Rules::SDK).
     #[must_use]
     pub fn budget(self, budget: Duration) -> Self {
         Self {

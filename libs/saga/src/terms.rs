@@ -10,7 +10,7 @@ use crate::{
     definition::Definition,
     instance::Direction,
     retry::Timing,
-    step::{Action, BUDGET_BEFORE_PIVOT, Class, Delay, Saga, Step, WaitLimit},
+    step::{Action, Class, Delay, Saga, Step, WaitLimit},
 };
 
 /// These are for `tercet-sdk`. A term is a name and a value, and is left out if it has its default.
@@ -36,16 +36,11 @@ impl<S: Saga> Definition<S> {
             let all = [first_try, ask_first].into_iter().chain(caps);
             all.map(format_duration).collect::<Vec<_>>().join(", ")
         };
-        let (own, common) = (pauses(self.timing()), self.budget_before_pivot());
-        let is_common_stated =
-            self.timing().before_pivot.is_some() || common != BUDGET_BEFORE_PIVOT;
+        let (own, common) = (pauses(self.timing()), self.stated_budget_before_pivot());
         let long_waits = S::LONG_WAITS.join(", ");
         stated([
             ("deadline", self.deadline.map(format_duration)),
-            (
-                "budget before the pivot",
-                is_common_stated.then(|| format_duration(common)),
-            ),
+            ("budget before the pivot", common.map(format_duration)),
             ("pauses", (own != pauses(&Timing::default())).then_some(own)),
             ("long waits", (!long_waits.is_empty()).then_some(long_waits)),
         ])
@@ -70,8 +65,7 @@ impl<S: Saga> Definition<S> {
             let budget = self.stated_budget(step, direction);
             budget.filter(|_| step.is_command()).map(format_duration)
         };
-        let general = Some(self.timing().attempts_max);
-        let general = general.filter(|max| *max != Timing::default().attempts_max);
+        let general = self.timing().attempts_max;
         let errors = step.attempts_max.or(general).filter(|_| step.is_command());
         let condition = runs.filter(|_| step.is_conditional());
         stated([

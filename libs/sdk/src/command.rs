@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, fmt, panic::AssertUnwindSafe, sync::Arc};
 
 use prost::Name as _;
 use serde_json::{Value, json};
-use tercet_protocol::current::v1::{StepDone, StepRefused, StepWaiting};
+use tercet_protocol::v1::{StepDone, StepRefused, StepWaiting};
 use tercet_saga::{Failure, Notice, Rules, Verdict};
 use tercet_saga_postgres::{BoxError, OutcomeEvent};
 use uuid::Uuid;

@@ -3,9 +3,7 @@
 
 mod abandoned;
 mod action;
-pub mod admin;
 mod command;
-mod compat;
 mod config;
 mod database;
 mod deployment;
@@ -15,7 +13,6 @@ mod installation;
 mod local;
 mod orchestrator;
 mod participant;
-pub mod protocol;
 mod report;
 mod retention;
 mod running;
@@ -36,8 +33,6 @@ mod waits;
 
 pub use action::{Action, Outcome, Planned};
 pub use command::Results;
-#[doc(hidden)]
-pub use compat::{Command, Decision, Reply, Sql, Undo};
 pub use config::Config;
 pub use deployment::{Deployment, Gap};
 pub use error::{Error, ErrorKind, OtherData, Result};
@@ -48,7 +43,6 @@ pub use report::Report;
 pub use running::Running;
 pub use service::Service;
 pub use start::Started;
-pub use stop::Stop;
 pub use wait::{Wait, Waiting};
 
 pub use serde_json::{self, Value, json};

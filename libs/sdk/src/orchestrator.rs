@@ -8,11 +8,11 @@ use sqlx::{PgConnection, PgPool};
 use tercet_inbox::{Envelope, HandleError, Handled};
 use tercet_outbox::{NewEvent, Wake};
 use tercet_participant::{self as guard, CommandKey};
-use tercet_protocol::current::v1 as pb;
+use tercet_protocol::v1 as pb;
 use tercet_saga::{CALL_QUEUED, Class, Definition, Direction, Saga, Step};
 use tercet_saga_postgres::{
-    Abandoned, Ack, BoxError, CallError, Engine, LocalStep, OnCommit, OutcomeEvent, Outgoing,
-    Participants, ReadError, SagaRef, SendError, Stuck, admin,
+    Abandoned, Ack, BoxError, Engine, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants,
+    ReadError, SagaRef, SendError, Stuck, admin,
     protocol::{
         client::{self, in_trace},
         consumer::{Replies, consume},
@@ -146,10 +146,6 @@ impl<S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>> Participants
     for Orchestrator
 {
     async fn send(&self, sent: Outgoing<Command>) -> Result<Ack, SendError> {
-        Ok(Participants::<S>::call(self, sent).await?)
-    }
-
-    async fn call(&self, sent: Outgoing<Command>) -> Result<Ack, CallError> {
         let request = request::<S>(&sent, &self.payload::<S>(&sent).await?);
         Ok(match self.transport.execute(&sent, request).await? {
             Heard::ResultUnknown { reason, message } => {

@@ -1,6 +1,6 @@
 //! What a program does with a service that has started.
 
-use std::{net::SocketAddr, ops::Deref, sync::Arc, time::Duration};
+use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use futures::TryFutureExt as _;
 use serde::Serialize;
@@ -331,6 +331,12 @@ impl Running {
         owned(async move { Decision::begin(&host, &id).await }).await?
     }
 
+    /// Runs until SIGTERM or SIGINT, or until a part of the service fails. Then [stops](Self::stop) the service. The
+    /// future keeps the service running, so it can be given to another task.
+    pub fn until_signal(&self) -> impl Future<Output = Result> + Send + use<> {
+        self.stop.until_signal()
+    }
+
     /// Stops the service gracefully: it answers the calls in progress, finishes its work, and publishes the last
     /// events.
     pub async fn stop(self) -> Result {
@@ -341,15 +347,6 @@ impl Running {
     /// web server. Later attempts to start a saga fail.
     pub async fn shut_down(&self) -> Result {
         self.stop.shut_down().await
-    }
-}
-
-/// So `until_signal` is a method of a `Running` and of an `Arc<Running>`.
-impl Deref for Running {
-    type Target = Stop;
-
-    fn deref(&self) -> &Stop {
-        &self.stop
     }
 }
 

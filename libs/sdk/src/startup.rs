@@ -16,9 +16,10 @@ use tercet_outbox::Wake;
 use tercet_participant::Participant;
 use tercet_protocol::{
     ERRORS, FILE_DESCRIPTOR_SET, OPERATOR, ORCHESTRATOR,
-    current::v1::participant_service_server::ParticipantServiceServer,
-    current::v1::saga_admin_service_server::SagaAdminServiceServer,
-    current::v1::wait_service_server::WaitServiceServer,
+    v1::{
+        participant_service_server::ParticipantServiceServer,
+        saga_admin_service_server::SagaAdminServiceServer, wait_service_server::WaitServiceServer,
+    },
 };
 use tercet_saga_postgres::Engine;
 use tercet_service_kit::{
@@ -33,7 +34,6 @@ use tokio::sync::watch;
 use tokio_util::task::TaskTracker;
 
 use crate::{
-    admin::SagaAdmin,
     config::POOL_SIZES,
     database,
     deployment::{Deployment, Program},
@@ -48,6 +48,7 @@ use crate::{
     transport::{EXECUTE, Local, Routes},
     waits::{self, Waits},
 };
+use tercet_saga_postgres::protocol::admin::SagaAdmin;
 
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(20);
 /// Beside the pool, for the sagas' transitions.

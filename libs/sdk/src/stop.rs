@@ -9,10 +9,9 @@ use crate::error::Result;
 
 type Task = JoinHandle<std::result::Result<(), Ended>>;
 
-/// The part of a [`Running`](crate::Running) that waits for a signal. You need not name it.
+/// The part of a [`Running`](crate::Running) that waits for a signal.
 #[derive(Debug)]
-#[non_exhaustive]
-pub struct Stop(Arc<Tasks>);
+pub(crate) struct Stop(Arc<Tasks>);
 
 #[derive(Debug)]
 struct Tasks {
@@ -31,9 +30,7 @@ impl Stop {
         }))
     }
 
-    /// Runs until SIGTERM or SIGINT, or until a part of the service fails. Then [stops](crate::Running::stop) the
-    /// service. The future keeps the service running, so it can be given to another task.
-    pub fn until_signal(&self) -> impl Future<Output = Result> + Send + use<> {
+    pub(crate) fn until_signal(&self) -> impl Future<Output = Result> + Send + use<> {
         let stop = Self(Arc::clone(&self.0));
         async move {
             let signal = Shutdown::on_signals(Duration::ZERO)?.begun();

@@ -9,11 +9,9 @@ use std::{
 use futures::future::BoxFuture;
 use tercet_grpc_status::decode;
 use tercet_participant::{self as guard, Direction};
-use tercet_protocol::current::v1::{
-    self as pb, participant_service_client::ParticipantServiceClient,
-};
+use tercet_protocol::v1::{self as pb, participant_service_client::ParticipantServiceClient};
 use tercet_saga_postgres::{
-    Ack, CallError, OutcomeEvent, Outgoing, SendError,
+    Ack, OutcomeEvent, Outgoing, SendError,
     protocol::client::{self, DEADLINE, LIMIT, in_trace},
 };
 use tercet_service_kit::{client::Peer, server::MESSAGE_BYTES_MAX};
@@ -52,7 +50,7 @@ pub(crate) trait Transport: Send + Sync {
         &'a self,
         sent: &'a Outgoing<Command>,
         request: Request,
-    ) -> BoxFuture<'a, Result<Heard, CallError>>;
+    ) -> BoxFuture<'a, Result<Heard, SendError>>;
 }
 
 /// The participants in this process, by their names.
@@ -70,7 +68,7 @@ impl Transport for Routes {
         &'a self,
         sent: &'a Outgoing<Command>,
         request: Request,
-    ) -> BoxFuture<'a, Result<Heard, CallError>> {
+    ) -> BoxFuture<'a, Result<Heard, SendError>> {
         let participant = sent.command.participant;
         let peer = self.remote.get(participant);
         let span = tracing::info_span!(
@@ -104,7 +102,7 @@ pub(crate) async fn call_local(
     sent: &Outgoing<Command>,
     request: Request,
     within: Duration,
-) -> Result<Heard, CallError> {
+) -> Result<Heard, SendError> {
     let name = sent.command.name;
     let invalid = |why: String| SendError::Rejected(format!("INVALID_REQUEST: {name}: {why}"));
     let entry = commands
@@ -145,9 +143,9 @@ pub(crate) async fn call_local(
             }),
             None => Err(handler_failed(&format!("{name} failed: {error}"))),
         },
-        Err(NoAck::AlreadyUndone) => Err(SendError::AlreadyUndone.into()),
-        Err(NoAck::StaleEpoch { highest }) => Err(SendError::StaleEpoch { highest }.into()),
-        Err(NoAck::Service(error)) => Err(SendError::NoAck(error.to_string()).into()),
+        Err(NoAck::AlreadyUndone) => Err(SendError::AlreadyUndone),
+        Err(NoAck::StaleEpoch { highest }) => Err(SendError::StaleEpoch { highest }),
+        Err(NoAck::Service(error)) => Err(SendError::NoAck(error.to_string())),
     }
 }
 
@@ -156,7 +154,7 @@ async fn call_remote(
     span: Span,
     sent: &Outgoing<Command>,
     request: Request,
-) -> Result<Heard, CallError> {
+) -> Result<Heard, SendError> {
     let message = pb::ExecuteRequest {
         context: Some(client::context(sent)),
         name: sent.command.name.to_owned(),
@@ -183,7 +181,7 @@ async fn call_remote(
     })
 }
 
-fn from_status(status: &Status) -> Result<Heard, CallError> {
+fn from_status(status: &Status) -> Result<Heard, SendError> {
     let mut decoded = decode(status);
     match (decoded.metadata.remove(REFUSAL), client::error(status)) {
         (Some(reason), _) if decoded.reason == RESULT_UNKNOWN.as_str() => {
@@ -195,11 +193,11 @@ fn from_status(status: &Status) -> Result<Heard, CallError> {
         (_, SendError::NoAck(_)) if decoded.reason == HANDLER_FAILED.as_str() => {
             Err(handler_failed(status.message()))
         }
-        (_, error) => Err(error.into()),
+        (_, error) => Err(error),
     }
 }
 
 /// The reason is in the text too, because operators look it up.
-fn handler_failed(message: &str) -> CallError {
-    CallError::HandlerFailed(format!("{}: {message}", HANDLER_FAILED.as_str()))
+fn handler_failed(message: &str) -> SendError {
+    SendError::HandlerFailed(format!("{}: {message}", HANDLER_FAILED.as_str()))
 }

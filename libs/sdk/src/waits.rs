@@ -12,10 +12,7 @@ use tercet_grpc_status::FieldViolations;
 use tercet_protocol::{
     ERRORS,
     command::is_step,
-    current::v1::{
-        self as pb, wait_service_client::WaitServiceClient, wait_service_server::WaitService,
-    },
-    message,
+    v1::{self as pb, wait_service_client::WaitServiceClient, wait_service_server::WaitService},
 };
 use tercet_saga::TIME_IS_UP;
 use tercet_saga_postgres::{
@@ -31,10 +28,8 @@ use tokio::{
 use tonic::{Code, Request, Response, Status};
 use uuid::Uuid;
 
-use crate::{
-    abandoned, deployment::next_subject, participant::Host, protocol::server::complete,
-    transport::Routes,
-};
+use crate::{abandoned, deployment::next_subject, participant::Host, transport::Routes};
+use tercet_participant::protocol::complete;
 
 const PAGE: i32 = 500;
 const PAUSE: Duration = Duration::from_secs(1);
@@ -117,10 +112,10 @@ impl Waits {
         }
         let steps = rows.iter().map(|(saga_id, step)| {
             let (saga_id, step) = (saga_id.to_string(), step.clone());
-            message!(pb::AbandonedStep { saga_id, step })
+            pb::AbandonedStep { saga_id, step }
         });
         let steps = steps.collect();
-        let request = peer.request(message!(pb::AbandonStepsRequest { steps }), DEADLINE);
+        let request = peer.request(pb::AbandonStepsRequest { steps }, DEADLINE);
         let mut client = WaitServiceClient::new(peer.channel());
         timeout(LIMIT, client.abandon_steps(request)).await??;
         abandoned::set_told(&self.pool, rows).await?;
@@ -154,8 +149,7 @@ impl Waits {
                 _ if saga_ids.is_empty() => continue,
                 None => ended(self.pool.clone(), saga_ids, command_ids).await?,
                 Some(peer) => {
-                    let request =
-                        peer.request(message!(pb::GetEndedWaitsRequest { command_ids }), DEADLINE);
+                    let request = peer.request(pb::GetEndedWaitsRequest { command_ids }, DEADLINE);
                     let mut client = WaitServiceClient::new(peer.channel());
                     timeout(LIMIT, client.get_ended_waits(request))
                         .await??
@@ -243,9 +237,7 @@ impl WaitService for Server {
         let saga_ids = complete(violations.take("command_ids", saga_ids), violations)?;
         let ended = ended(self.0.clone(), saga_ids, command_ids).await;
         let command_ids = ended.map_err(|error| unavailable(ERRORS, &*error))?;
-        Ok(Response::new(message!(pb::GetEndedWaitsResponse {
-            command_ids
-        })))
+        Ok(Response::new(pb::GetEndedWaitsResponse { command_ids }))
     }
 }
 

@@ -16,10 +16,6 @@ use std::{
 
 use tercet_telemetry::metrics::definitions::BREAKER;
 
-#[allow(deprecated, reason = "the former name keeps working")]
-#[doc(hidden)]
-pub use crate::compat::Leave;
-
 /// Consecutive failures before the breaker opens. A single call that hangs is not an outage.
 const FAILURES_MAX: u32 = 10;
 const PAUSE_FIRST: Duration = Duration::from_millis(500);

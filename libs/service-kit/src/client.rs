@@ -32,10 +32,6 @@ use crate::breaker::{Breaker, Permit};
 use crate::code;
 use crate::server::{KEYS_UNAVAILABLE, deadline};
 
-#[allow(deprecated, reason = "the former name keeps working")]
-#[doc(hidden)]
-pub use crate::compat::was_never_taken;
-
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// By default tonic sends no pings: every call on a half-open connection would hang.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);

@@ -11,9 +11,7 @@ use tercet_connect::Variables;
 pub use tercet_connect::kafka::Membership;
 use tokio::sync::watch;
 
-pub(crate) use self::decision::{Decision, topic_refusal};
-#[doc(hidden)]
-pub use crate::compat::installation::{Entry, Group, Role};
+pub(crate) use self::decision::Decision;
 
 const TAKE_OVER: &str = "TERCET_TAKE_OVER_TOPICS";
 /// The name of the task, and of the check in `/readyz`.

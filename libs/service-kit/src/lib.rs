@@ -26,7 +26,6 @@ pub mod breaker;
 pub mod client;
 pub mod clock;
 mod code;
-mod compat;
 pub mod cross_site;
 pub mod database;
 pub mod installation;
@@ -39,8 +38,6 @@ pub mod settings;
 pub mod shutdown;
 pub mod startup;
 
-#[doc(hidden)]
-pub use compat::chain;
 pub use owned::{Aborted, owned};
 
 #[cfg(doctest)]

@@ -45,15 +45,7 @@ pub trait Dependency: Send + 'static {
     const IS_REQUIRED: bool = true;
 
     /// Checks once whether it is available, within its own timeout. The error is shown by `/readyz`.
-    fn check(&mut self) -> impl Future<Output = Result<(), String>> + Send {
-        self.look()
-    }
-
-    /// The former name of [`check`](Self::check).
-    #[doc(hidden)]
-    fn look(&mut self) -> impl Future<Output = Result<(), String>> + Send {
-        std::future::ready(Err("this check is not implemented".to_owned()))
-    }
+    fn check(&mut self) -> impl Future<Output = Result<(), String>> + Send;
 }
 
 /// A service during its startup.

@@ -22,7 +22,6 @@
 )]
 
 pub mod backends;
-mod compat;
 pub mod delay_proxy;
 mod eventually;
 pub mod exec;
@@ -35,8 +34,6 @@ pub mod process;
 mod retry;
 mod until;
 
-#[doc(hidden)]
-pub use compat::{say, way};
 pub use eventually::eventually;
 pub use measurements::{SOAK_VARIABLE, print_line, seconds, short_or_long};
 pub use retry::retry_transient;

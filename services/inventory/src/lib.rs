@@ -4,21 +4,17 @@
 //! leads through the files.
 
 mod app;
-mod compat;
-pub mod domain;
+mod domain;
 mod grpc;
 mod inbox;
 mod outbox;
 mod run;
-pub mod settings;
-pub mod startup;
+mod settings;
+mod startup;
 mod store;
 #[cfg(test)]
 mod tests;
 
-pub use app::{Ack, Error};
-#[doc(hidden)]
-pub use compat::app::{App, ReserveStock};
 pub use run::run;
 
 #[cfg(doctest)]

@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-pub use tercet_service_kit::program::Command;
-
 tercet_service_kit::service_settings! {
     /// Stock and its reservations. Never oversells.
     pub struct Settings for "inventory-service" {
@@ -16,7 +14,7 @@ tercet_service_kit::service_settings! {
     }
 
     /// Maximum time for which stock stays reserved, in seconds.
-    #[arg(long = "reservation-max-seconds", alias = "hold-max-seconds", value_name = "SECONDS",
+    #[arg(long = "reservation-max-seconds", value_name = "SECONDS",
           env = "INVENTORY_RESERVATION_MAX_SECONDS", default_value_t = 3_600,
           value_parser = clap::value_parser!(u64).range(1..=604_800))]
     pub hold_max_seconds: u64,

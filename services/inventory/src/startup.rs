@@ -7,7 +7,7 @@ use sqlx::{PgPool, migrate::Migrator};
 use tercet_contracts::{
     ERRORS, FILE_DESCRIPTOR_SET,
     access::METHODS,
-    current::inventory::v1::{
+    inventory::v1::{
         inventory_service_server::InventoryServiceServer,
         restock_service_server::RestockServiceServer,
         stock_batch_service_server::StockBatchServiceServer,
@@ -32,12 +32,12 @@ use crate::{
 };
 
 /// The schema of the service's own database.
-pub static MIGRATIONS: LazyLock<Migrator> =
+pub(crate) static MIGRATIONS: LazyLock<Migrator> =
     LazyLock::new(|| embedded_migrations(&include_dir!("$CARGO_MANIFEST_DIR/$MIGRATIONS")));
 
 /// Why the service cannot start.
 #[derive(Debug, thiserror::Error)]
-pub enum StartError {
+pub(crate) enum StartError {
     #[error(transparent)]
     Listen(#[from] std::io::Error),
     #[error(transparent)]
@@ -50,7 +50,7 @@ pub enum StartError {
 
 /// Binds the addresses, waits for the database and starts all tasks. `None` if the settings ask
 /// for a migration only, or if the shutdown began first.
-pub async fn build(
+pub(crate) async fn build(
     settings: Settings,
     shutdown: Shutdown,
 ) -> Result<Option<Application>, StartError> {

@@ -4,7 +4,7 @@ use tercet_saga_postgres::{Overloaded, Refusal};
 use tercet_service_kit::{Aborted, database};
 use uuid::Uuid;
 
-use crate::layers::domain::{self, NotPriced, OrderId, OrderState, TotalMismatch, Violation};
+use crate::domain::{self, NotPriced, OrderId, OrderState, TotalMismatch, Violation};
 
 pub(crate) type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
@@ -70,7 +70,7 @@ pub(crate) enum Error {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum SagaError {
+pub(crate) enum SagaError {
     #[error("{0} is neither a saga nor an order with a saga")]
     NotFound(Uuid),
     #[error("saga {saga_id}: {refusal}")]
@@ -84,7 +84,7 @@ pub enum SagaError {
 }
 
 #[derive(Clone, Debug, thiserror::Error)]
-pub enum DeadLetterError {
+pub(crate) enum DeadLetterError {
     #[error("dead letter {0} does not exist")]
     NotFound(i64),
     #[error("dead letter {0} is too old to be redriven")]
@@ -94,7 +94,7 @@ pub enum DeadLetterError {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum BulkJobError {
+pub(crate) enum BulkJobError {
     #[error("bulk job {0} does not exist")]
     NotFound(Uuid),
     #[error("the id {0} was used for a different bulk job")]

@@ -21,7 +21,7 @@ use tercet_service_kit::{installation::Membership, startup::Startup};
 use tokio::sync::watch;
 use uuid::Uuid;
 
-use crate::layers::{
+use crate::{
     app::{Consumers, back_office::webhooks::Webhooks},
     saga::Outcomes,
     settings::Settings,
@@ -150,7 +150,7 @@ pub(crate) fn start(
         check: "webhooks",
         task: "webhook-inbox",
         group: format!("{}.webhooks", settings.consumer_group()),
-        inbox_name: crate::layers::store::back_office::webhooks::CONSUMER,
+        inbox_name: crate::store::back_office::webhooks::CONSUMER,
         // The other connections are for orders.
         concurrency_max: 2,
         is_read: webhooks.has_subscribers,

@@ -9,32 +9,23 @@ use include_dir::include_dir;
 use sqlx::migrate::Migrator;
 use tercet_service_kit::database::embedded_migrations;
 
-mod compat;
+mod app;
+mod domain;
+mod error;
+mod gateway;
+mod grpc;
 mod inbox;
+mod outbox;
 mod run;
+mod saga;
+mod settings;
 mod startup;
-
-/// Private, so that each can change. Their folders are beside this file: `crate::layers::app` is `src/app`.
-#[path = ""]
-mod layers {
-    pub(crate) mod app;
-    pub(crate) mod domain;
-    pub(crate) mod error;
-    pub(crate) mod gateway;
-    pub(crate) mod grpc;
-    pub(crate) mod outbox;
-    pub(crate) mod saga;
-    pub(crate) mod settings;
-    pub(crate) mod store;
-}
+mod store;
 
 pub use run::run;
 
-#[doc(hidden)]
-pub use compat::root::*;
-
 /// The schema of this service's database.
-pub static MIGRATOR: LazyLock<Migrator> =
+pub(crate) static MIGRATOR: LazyLock<Migrator> =
     LazyLock::new(|| embedded_migrations(&include_dir!("$CARGO_MANIFEST_DIR/$MIGRATIONS")));
 
 #[cfg(doctest)]

@@ -4,7 +4,7 @@ use std::{ffi::OsString, pin::Pin, process::ExitCode};
 
 use tercet_service_kit::program;
 
-use crate::{layers::settings::Settings, startup::build};
+use crate::{settings::Settings, startup::build};
 
 /// Runs order-service until it is asked to shut down. `arguments` are as from [`std::env::args_os`]: the first
 /// one is the program as the user typed it, for example `tercet serve order`.

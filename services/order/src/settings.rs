@@ -15,7 +15,7 @@ use tercet_saga::Timing;
 use tercet_saga_postgres::AdmissionLimits;
 use tercet_service_kit::{server::JsonApi, settings};
 
-use crate::layers::{app::WatchOptions, gateway::back_office::webhooks::Endpoint, saga::Lifetimes};
+use crate::{app::WatchOptions, gateway::back_office::webhooks::Endpoint, saga::Lifetimes};
 
 /// A number of which an empty value means that it is not set, as in a Compose file's `${NAME:-}`.
 type Number = Option<u32>;
@@ -51,12 +51,12 @@ tercet_service_kit::service_settings! {
     pub inventory_url: String,
 
     /// How long stock is reserved for an order, in seconds; at most one week.
-    #[arg(long, alias = "hold-ttl-seconds", env = "ORDER_RESERVATION_TTL_SECONDS", default_value_t = 900,
+    #[arg(long, env = "ORDER_RESERVATION_TTL_SECONDS", default_value_t = 900,
           value_parser = clap::value_parser!(u32).range(1..=7 * 24 * 60 * 60))]
     pub reservation_ttl_seconds: u32,
 
     /// Start even if a reservation may expire before its order is paid.
-    #[arg(long, alias = "allow-short-hold", env = "ORDER_ALLOW_SHORT_RESERVATION",
+    #[arg(long, env = "ORDER_ALLOW_SHORT_RESERVATION",
           value_parser = BoolishValueParser::new())]
     pub allow_short_reservation: bool,
 

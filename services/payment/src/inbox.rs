@@ -42,7 +42,7 @@ impl App {
         tercet.command.id = request.command.command_id,
         tercet.order.id = %request.order_id,
     ))]
-    pub async fn refund_payment(&self, request: RefundPayment) -> Result<Ack, Error> {
+    pub(crate) async fn refund_payment(&self, request: RefundPayment) -> Result<Ack, Error> {
         let refunds = match command_ref(&request.command).refund_origin() {
             Origin::Cancel => &self.cancels,
             Origin::Undo | Origin::Operator | Origin::Return => &self.undos,
@@ -69,12 +69,12 @@ impl App {
         tercet.command.id = request.command.command_id,
         tercet.order.id = %request.order_id,
     ))]
-    pub async fn refund_return(&self, request: RefundPayment) -> Result<Ack, Error> {
+    pub(crate) async fn refund_return(&self, request: RefundPayment) -> Result<Ack, Error> {
         self.returns.submit(request.command.clone(), request).await
     }
 
     /// Accepts the event of a webhook, and returns `false` if the inbox already has it.
-    pub async fn receive_event(&self, event: ProcessorEvent) -> Result<bool, Error> {
+    pub(crate) async fn receive_event(&self, event: ProcessorEvent) -> Result<bool, Error> {
         if CHALLENGE_EVENT_TYPES.contains(&&*event.kind) {
             return self.check_challenges(&[event]).await.map(|()| true);
         }

@@ -4,8 +4,6 @@ use std::{net::SocketAddr, time::Duration};
 
 use tercet_service_kit::settings::{self, SecretString};
 
-pub use tercet_service_kit::program::Command;
-
 tercet_service_kit::service_settings! {
     /// The payment service: charges and refunds each order at most once.
     pub struct Settings for "payment-service" {

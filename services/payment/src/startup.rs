@@ -10,7 +10,7 @@ use tercet_connect::{Invalid, Secret, Variables, tls::ServerTls};
 use tercet_contracts::{
     ERRORS, FILE_DESCRIPTOR_SET,
     access::METHODS,
-    current::payment::v1::{
+    payment::v1::{
         payment_admin_service_server::PaymentAdminServiceServer,
         payment_service_server::PaymentServiceServer,
     },
@@ -44,7 +44,7 @@ const PAYMENT_LEASE: Duration = Duration::from_secs(3);
 
 /// Why the service did not start.
 #[derive(Debug, thiserror::Error)]
-pub enum StartError {
+pub(crate) enum StartError {
     #[error(transparent)]
     Listen(#[from] std::io::Error),
     #[error(transparent)]
@@ -57,7 +57,7 @@ pub enum StartError {
 
 /// Binds the addresses, waits for the database and starts the service. `None`: only the migrations were
 /// requested, or the shutdown came first.
-pub async fn build(
+pub(crate) async fn build(
     settings: Settings,
     shutdown: Shutdown,
 ) -> Result<Option<Application>, StartError> {

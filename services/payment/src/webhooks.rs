@@ -33,7 +33,7 @@ const BODY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The receiver of the card processor's webhooks.
 #[derive(Debug)]
-pub struct Webhooks {
+pub(crate) struct Webhooks {
     pub listener: TcpListener,
     pub tls: Option<ServerTls>,
     /// One or more, separated by commas or white space.
@@ -42,7 +42,7 @@ pub struct Webhooks {
 
 impl Webhooks {
     /// Serves until `shutdown`. Nothing is drained: the processor repeats a webhook that got no answer.
-    pub async fn serve(self, app: App, shutdown: CancellationToken) -> io::Result<()> {
+    pub(crate) async fn serve(self, app: App, shutdown: CancellationToken) -> io::Result<()> {
         let router = Router::new()
             .route("/webhooks/card-processor", post(handle))
             .with_state((app, self.secrets, Board::current()));

@@ -3,10 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
-use tercet_contracts::{
-    current::order::v1::{self as pb, shipment::State},
-    message,
-};
+use tercet_contracts::order::v1::{self as pb, shipment::State};
 use tercet_money::{Currency, Money};
 use tokio::time::{Instant, sleep};
 
@@ -15,7 +12,7 @@ use crate::{
     failure::{Exit, Failure},
     references,
     remote::Remote,
-    view::{CancelView, WholeOrderView},
+    view::{CancelView, OrderView},
 };
 
 /// Longer than the default budget for reserving stock, and shorter than the minute after which proxies end a request.
@@ -31,10 +28,10 @@ pub fn parse_units(text: &str) -> Result<pb::Units, String> {
     let quantity = quantity
         .parse()
         .map_err(|_| format!("the quantity of {text:?} is not a whole number"))?;
-    Ok(message!(pb::Units {
+    Ok(pb::Units {
         sku: sku.to_owned(),
-        quantity
-    }))
+        quantity,
+    })
 }
 
 #[derive(Debug, Clone, Args)]
@@ -55,12 +52,12 @@ impl WaitingFilter {
         page_size: i32,
         page_token: String,
     ) -> Result<(Vec<pb::Order>, String), Failure> {
-        let request = message!(pb::ListWaitingOrdersRequest {
+        let request = pb::ListWaitingOrdersRequest {
             page_size,
             page_token,
             claimed: self.claimed,
-            include_old: self.include_old
-        });
+            include_old: self.include_old,
+        };
         let page = call!(remote, order_service.list_waiting_orders, request).await?;
         Ok((page.orders, page.next_page_token))
     }
@@ -92,14 +89,14 @@ impl ParcelOptions {
             (_, true) => State::Undeliverable,
             _ => State::InTransit,
         };
-        message!(pb::ReportShipmentRequest {
+        pb::ReportShipmentRequest {
             order_id,
             lines,
             tracking_number: self.tracking.unwrap_or_default(),
             state: state.into(),
             extra: self.extra,
-            replaces_tracking_number: self.replaces.unwrap_or_default()
-        })
+            replaces_tracking_number: self.replaces.unwrap_or_default(),
+        }
     }
 }
 
@@ -121,20 +118,20 @@ pub struct ReturnOptions {
 
 impl ReturnOptions {
     pub fn request(&self, order_id: String, lines: Vec<pb::Units>) -> pb::ReturnLinesRequest {
-        message!(pb::ReturnLinesRequest {
+        pb::ReturnLinesRequest {
             order_id,
             lines,
             unsellable: self.unsellable,
             refund_shipping: self.refund_shipping,
             unshipped: self.unshipped,
-            replacement_order_id: self.replacement.clone().unwrap_or_default()
-        })
+            replacement_order_id: self.replacement.clone().unwrap_or_default(),
+            ..Default::default()
+        }
     }
 }
 
 /// Not among the [`ReturnOptions`], because reading it needs the order's currency.
 #[derive(Debug, Clone, Args)]
-#[non_exhaustive]
 pub struct ReturnAmount {
     /// Refund this instead of the units' share, for example 4.50 or 0
     #[arg(long, value_name = "AMOUNT")]
@@ -147,7 +144,7 @@ impl ReturnAmount {
         let Some(text) = &self.amount else {
             return Ok(None);
         };
-        let order = WholeOrderView::fetch(remote, order_id.to_owned()).await?;
+        let order = OrderView::fetch(remote, order_id.to_owned()).await?;
         let currency = Currency::parse(&order.currency)
             .map_err(|error| Failure::usage(format!("--amount: {error}")))?;
         let amount = Money::parse(text, currency)
@@ -157,7 +154,6 @@ impl ReturnAmount {
 }
 
 #[derive(Debug, Args)]
-#[non_exhaustive]
 pub struct LinkOptions {
     /// A return that has refunded less than its share
     #[arg(value_name = "RETURN_ID")]
@@ -179,7 +175,7 @@ impl LinkOptions {
         remote: &Remote,
         order_id: &str,
     ) -> Result<pb::LinkReturnRequest, Failure> {
-        let order = WholeOrderView::fetch(remote, order_id.to_owned()).await?;
+        let order = OrderView::fetch(remote, order_id.to_owned()).await?;
         let currency =
             Currency::parse(&order.currency).map_err(|error| Failure::usage(error.to_string()))?;
         let mut replacements = Vec::new();
@@ -187,10 +183,10 @@ impl LinkOptions {
             let (id, amount) = word.split_once('=').unzip();
             let amount = amount.map(|text| Money::parse(text, currency)).transpose();
             let amount = amount.map_err(|error| Failure::usage(format!("{word}: {error}")))?;
-            replacements.push(message!(pb::PaidReplacement {
+            replacements.push(pb::PaidReplacement {
                 order_id: references::replacement_id(remote, order_id, id.unwrap_or(word)).await?,
-                amount_minor: amount.map(|it| it.minor)
-            }));
+                amount_minor: amount.map(|it| it.minor),
+            });
         }
         // A mistyped amount must not become a fee.
         let paid = replacements
@@ -211,28 +207,28 @@ impl LinkOptions {
                 ),
             );
         }
-        Ok(message!(pb::LinkReturnRequest {
+        Ok(pb::LinkReturnRequest {
             order_id: order_id.to_owned(),
             return_id: self.return_id,
             replacements,
-            rest_refunded: self.refunded
-        }))
+            rest_refunded: self.refunded,
+        })
     }
 }
 
 /// The request for a free order that replaces `original`. The service takes the customer and the reference from that.
-pub fn replacement(original: &WholeOrderView, lines: Vec<pb::Units>) -> pb::PlaceOrderRequest {
-    let lines = lines.into_iter().map(|line| {
-        message!(pb::OrderLine {
-            sku: line.sku,
-            quantity: line.quantity
-        })
+pub fn replacement(original: &OrderView, lines: Vec<pb::Units>) -> pb::PlaceOrderRequest {
+    let lines = lines.into_iter().map(|line| pb::OrderLine {
+        sku: line.sku,
+        quantity: line.quantity,
+        ..Default::default()
     });
-    message!(pb::PlaceOrderRequest {
+    pb::PlaceOrderRequest {
         replaces_order_id: original.order_id.clone(),
         currency: original.currency.clone(),
-        lines: lines.collect()
-    })
+        lines: lines.collect(),
+        ..Default::default()
+    }
 }
 
 /// Takes the answer to a [`replacement`], and waits until that order is confirmed. If it is cancelled, the failure ends
@@ -241,11 +237,11 @@ pub async fn confirmed_replacement(
     remote: &Remote,
     placed: Result<pb::PlaceOrderResponse, Failure>,
     remedy: &str,
-) -> Result<WholeOrderView, Failure> {
-    let id = WholeOrderView::of(placed.map_err(unknown_unless_refused)?.order)?.order_id;
+) -> Result<OrderView, Failure> {
+    let id = OrderView::of(placed.map_err(unknown_unless_refused)?.order)?.order_id;
     let began = Instant::now();
     loop {
-        let latest = match WholeOrderView::fetch(remote, id.clone()).await {
+        let latest = match OrderView::fetch(remote, id.clone()).await {
             Ok(order) if order.order_state() == pb::order::State::Confirmed => return Ok(order),
             Ok(order) if order.has_ended() => {
                 let why = order.cancel_reason.as_ref().map(CancelView::sentence);
@@ -300,10 +296,14 @@ mod tests {
         let unresponsive = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}", unresponsive.local_addr().unwrap());
         let remote = Remote::new("order-service", &url, Duration::from_secs(1)).unwrap();
-        let order = message!(pb::Order {
-            order_id: "new".to_owned()
-        });
-        let placed = message!(pb::PlaceOrderResponse { order: Some(order) });
+        let order = pb::Order {
+            order_id: "new".to_owned(),
+            ..Default::default()
+        };
+        let placed = pb::PlaceOrderResponse {
+            order: Some(order),
+            ..Default::default()
+        };
 
         let began = Instant::now();
         let wait = Box::pin(confirmed_replacement(&remote, Ok(placed), ""));

@@ -116,7 +116,6 @@ with_services!(option_groups);
 
 /// Everything that `tercet why`, `audit`, `trace` and `doctor` connect to.
 #[derive(Debug, Clone, Args)]
-#[non_exhaustive]
 pub struct Endpoints {
     #[command(flatten)]
     pub databases: Databases,

@@ -10,7 +10,6 @@ use tempfile::NamedTempFile;
 
 /// A folder that can be written.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Folder(PathBuf);
 
 impl Folder {

@@ -7,7 +7,6 @@
 pub mod admin;
 pub mod after_sale;
 pub mod checkup;
-mod compat;
 pub mod endpoints;
 pub mod failure;
 pub mod folder;

@@ -1,6 +1,6 @@
 //! Single products of the catalogue.
 
-use tercet_contracts::current::catalogue::v1 as pb;
+use tercet_contracts::catalogue::v1 as pb;
 use tercet_money::Money;
 use tercet_spreadsheet::{Cell, Numbers, text};
 

@@ -1,13 +1,13 @@
 //! People know an order by its reference, the shop's own number, or else by its short name, the end of its id.
 
-use tercet_contracts::{current::order::v1 as pb, message};
+use tercet_contracts::order::v1 as pb;
 use uuid::Uuid;
 
 use crate::{
     call,
     failure::Failure,
     remote::Remote,
-    view::{WholeOrderView, clock, money, one_line},
+    view::{OrderView, clock, money, one_line},
 };
 
 const CANDIDATES_MAX: i32 = 10;
@@ -46,7 +46,7 @@ fn offers_no_orders(failure: &Failure) -> bool {
 /// `text` as it is, unless it is a short name. That must fit exactly one replacement of the order `of`.
 pub async fn replacement_id(remote: &Remote, of: &str, text: &str) -> Result<String, Failure> {
     if let Some(end) = id_end(text) {
-        let order = WholeOrderView::fetch(remote, of.to_owned()).await?;
+        let order = OrderView::fetch(remote, of.to_owned()).await?;
         let ids = order.replacement_order_ids.iter();
         if let [id] = ids.filter(|id| id.ends_with(&end)).collect::<Vec<_>>()[..] {
             return Ok(id.clone());
@@ -68,7 +68,10 @@ async fn with_short_name(remote: &Remote, text: &str) -> Result<Vec<pb::Order>, 
     let Some(end) = id_end(text) else {
         return Ok(orders);
     };
-    let mut request = message!(pb::SearchOrdersRequest { query: end.clone() });
+    let mut request = pb::SearchOrdersRequest {
+        query: end.clone(),
+        ..Default::default()
+    };
     // The search also finds customers and parcels, whose orders may fill a page.
     loop {
         let page = call!(remote, order_report_service.search_orders, request.clone()).await?;
@@ -88,36 +91,32 @@ async fn find(remote: &Remote, text: &str) -> Result<Option<String>, Failure> {
     if text.is_empty() || uuid.is_some_and(|id| id.get_version_num() == 7) {
         return Ok(None);
     }
-    let request = message!(pb::ListOrdersRequest {
+    let request = pb::ListOrdersRequest {
         page_size: CANDIDATES_MAX,
         reference: text.to_owned(),
-    });
+        ..Default::default()
+    };
     let page = match call!(remote, order_service.list_orders, request).await {
         Ok(page) => page,
         Err(failure) if uuid.is_some() && offers_no_orders(&failure) => return Ok(None),
         Err(failure) if failure.has_reason("INVALID_REQUEST") => return Ok(None),
         Err(failure) => return Err(failure),
     };
-    // A reference such as `10004711` must also work with a role or an earlier release that has no search.
+    // A reference such as `10004711` must also work with a role that has no search.
     let no_search = ["PERMISSION_DENIED", "UNIMPLEMENTED", "INVALID_REQUEST"];
     let by_short_name = match with_short_name(remote, text).await {
         Err(failure) if no_search.iter().any(|it| failure.has_reason(it)) => Vec::new(),
         found => found?,
     };
-    // A service of an earlier release ignores the filter.
-    let orders = page
-        .orders
-        .into_iter()
-        .filter(|it| it.reference.ends_with(text))
-        .chain(by_short_name);
-    let mut orders: Vec<_> = orders.map(WholeOrderView::from).collect();
+    let orders = page.orders.into_iter().chain(by_short_name);
+    let mut orders: Vec<_> = orders.map(OrderView::from).collect();
     if orders.len() <= 1 {
         return Ok(orders.pop().map(|it| it.order_id));
     }
     let name = id_end(text).map_or("reference", |_| "name");
     let what = format!("several orders have the {name} {text:?}, so nothing was done");
     let mut failure = Failure::usage(what).advise("repeat the command with the id of one");
-    let describe = |it: WholeOrderView| {
+    let describe = |it: OrderView| {
         let (total, placed) = (
             money(it.total_minor, &it.currency),
             clock(it.create_time.as_deref()),

@@ -188,7 +188,7 @@ impl Environment {
     }
 
     /// Whether to colour a stream.
-    pub fn wants_colour(&self, colour: Colour, is_terminal: bool) -> bool {
+    pub(crate) fn wants_colour(&self, colour: Colour, is_terminal: bool) -> bool {
         match colour {
             Colour::Always => true,
             Colour::Never => false,

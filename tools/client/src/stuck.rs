@@ -5,8 +5,6 @@ use std::fmt::Display;
 use tercet_order_model::saga::StepInfo;
 use tercet_saga::{CALL_QUEUED, COMMAND_REJECTED, DECISION, DELAY, NO_ACK, RESTORED, TIME_IS_UP};
 
-#[doc(hidden)]
-pub use crate::compat::stuck::*;
 use crate::view::WholeSagaView;
 
 const UNKNOWN_DEFINITION: &str = "UNKNOWN_DEFINITION";
@@ -22,7 +20,6 @@ const RETRIED: &str =
 
 /// The way out for one saga.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
-#[non_exhaustive]
 pub struct Remedy {
     /// What happens without an operator.
     pub next: Option<&'static str>,

@@ -59,7 +59,6 @@ impl Role {
 
 /// One URL of a service's database. It is displayed as `host:port/name (VARIABLE)`.
 #[derive(Clone)]
-#[non_exhaustive]
 pub struct Target {
     pub service: Service,
     pub url: String,

@@ -1,6 +1,6 @@
 //! The colour and shape of a state's badge. States of the same name look the same.
 
-use tercet_contracts::current::{
+use tercet_contracts::{
     bulk::v1::{bulk_item::Result as Item, bulk_job::State as Job},
     inventory::v1::reservation::State as Reservation,
     order::v1::{order::State as Order, shipment::State as Parcel},

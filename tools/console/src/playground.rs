@@ -15,7 +15,6 @@ pub struct Playground {
 
 /// What the visitor asks for. A part is a position in the list of parts.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Play {
     /// Place an order with this test card.
     Order(String),

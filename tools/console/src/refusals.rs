@@ -4,7 +4,7 @@
 //! orchestrator decides.
 
 use tercet_client::{stuck::is_unrunnable, view::WholeSagaView};
-use tercet_contracts::current::saga::v1::saga::Status;
+use tercet_contracts::saga::v1::saga::Status;
 use tercet_order_model::saga::StepInfo;
 
 pub(crate) fn retry_refusal(whole: &WholeSagaView) -> Option<&'static str> {
@@ -58,19 +58,23 @@ fn change_refusal(whole: &WholeSagaView) -> Option<&'static str> {
 
 #[cfg(test)]
 mod tests {
-    use tercet_contracts::{current::saga::v1 as pb, message};
+    use tercet_contracts::saga::v1 as pb;
 
     use super::*;
 
     #[test]
     fn order_without_an_outline_is_compensated_only_before_its_pivot() {
         for step in StepInfo::all() {
-            let saga = message!(pb::Saga {
+            let saga = pb::Saga {
                 kind: step.saga.to_owned(),
                 step: step.name.to_owned(),
                 status: Status::Running.into(),
-            });
-            let answer = message!(pb::GetSagaResponse { saga: Some(saga) });
+                ..Default::default()
+            };
+            let answer = pb::GetSagaResponse {
+                saga: Some(saga),
+                ..Default::default()
+            };
             let refusal = compensate_refusal(&WholeSagaView::new(answer).unwrap());
             assert_eq!(refusal.is_none(), step.is_before_pivot(), "{step:?}");
         }

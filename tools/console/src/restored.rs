@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use tercet_client::{call, failure::Failure, view::OverviewView};
-use tercet_contracts::current::admin::v1::GetOverviewRequest;
+use tercet_contracts::admin::v1::GetOverviewRequest;
 use tokio::time::timeout;
 
 use crate::visit::Visit;

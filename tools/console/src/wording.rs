@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
-use tercet_client::view::{CancelView, WholeOrderView, basket};
+use tercet_client::view::{CancelView, OrderView, basket};
 
 /// Ids begin with their time, so only their ends differ. `SearchOrders` finds an order by so many characters.
 const ID_CHARS_SHOWN: usize = 8;
 
 /// Its reference, or else the end of its id.
-pub(crate) fn name(order: &WholeOrderView) -> String {
+pub(crate) fn name(order: &OrderView) -> String {
     if !order.reference.is_empty() {
         return order.reference.clone();
     }
@@ -19,19 +19,19 @@ pub(crate) fn name(order: &WholeOrderView) -> String {
 
 /// `2 × Green tea, 1 × Mug`.
 pub(crate) fn goods<'a>(
-    order: &'a WholeOrderView,
+    order: &'a OrderView,
     units: impl IntoIterator<Item = (&'a String, &'a i64)>,
 ) -> String {
     let named = |(sku, quantity)| (order.names.get(sku).unwrap_or(sku), quantity);
     basket(units.into_iter().map(named))
 }
 
-pub(crate) fn all_goods(order: &WholeOrderView) -> String {
+pub(crate) fn all_goods(order: &OrderView) -> String {
     goods(order, order.lines.iter().map(|it| (&it.sku, &it.quantity)))
 }
 
 /// What its stage adds to its state: `shipped` of `confirmed; shipped`.
-fn progress(order: &WholeOrderView) -> &str {
+fn progress(order: &OrderView) -> &str {
     let added = order.stage.strip_prefix(&order.state.to_lowercase());
     added.map_or(&order.stage, |it| {
         it.trim_start_matches([';', ':', ',', ' '])
@@ -73,7 +73,7 @@ pub(crate) fn because(cancel: &CancelView) -> String {
 }
 
 /// The order for a template: its fields, and those of this module.
-pub(crate) fn shown(order: &WholeOrderView) -> Value {
+pub(crate) fn shown(order: &OrderView) -> Value {
     let mut fields: BTreeMap<String, Value> =
         serde_json::from_value(json!(order)).unwrap_or_default();
     let line = |it: &tercet_client::view::LineView| {

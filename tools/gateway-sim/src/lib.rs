@@ -17,7 +17,6 @@
 //! and their states), `store` (one writer thread, one commit per batch), `webhooks`.
 
 pub mod cards;
-mod compat;
 mod http;
 mod https;
 mod model;

@@ -2,10 +2,7 @@
 
 use anyhow::{Context as _, ensure};
 use tercet_client::remote::Remote;
-use tercet_contracts::{
-    current::order::v1::{GetOrderRequest, order::State},
-    message,
-};
+use tercet_contracts::order::v1::{GetOrderRequest, order::State};
 
 use crate::stack::{Part, Stack};
 
@@ -14,9 +11,10 @@ pub(crate) const CARD: &str = "pm_card_threeDSecure2Required";
 
 /// The ID of the order's payment, if its challenge is open. An error if the order is no longer pending.
 pub(crate) async fn find_open(orders: &Remote, order_id: &str) -> anyhow::Result<Option<String>> {
-    let request = orders.request(message!(GetOrderRequest {
-        order_id: order_id.to_owned()
-    }));
+    let request = orders.request(GetOrderRequest {
+        order_id: order_id.to_owned(),
+        ..Default::default()
+    });
     let answer = orders
         .order_service()
         .get_order(request)

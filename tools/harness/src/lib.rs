@@ -6,7 +6,6 @@
 pub mod broker;
 mod challenge;
 pub mod commands;
-mod compat;
 pub mod demo;
 pub mod history;
 pub mod load;

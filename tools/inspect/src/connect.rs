@@ -16,7 +16,7 @@ pub use tercet_processor::client as gateway;
 pub(crate) const ANSWER_WITHIN: Duration = Duration::from_secs(4);
 const KAFKA_REFUSES_WITHIN: Duration = Duration::from_secs(3);
 
-pub fn database_options(url: &str) -> sqlx::Result<PgConnectOptions> {
+pub(crate) fn database_options(url: &str) -> sqlx::Result<PgConnectOptions> {
     postgres::options(url).map_err(sqlx::Error::config)
 }
 
@@ -26,7 +26,7 @@ pub async fn database(url: &str) -> sqlx::Result<PgConnection> {
 
 /// The settings of Kafka clients. With TLS or SASL it blocks for one connection, so that a refusal is an
 /// error with its reason and not a timeout.
-pub fn kafka_settings(brokers: &str) -> anyhow::Result<KafkaSettings> {
+pub(crate) fn kafka_settings(brokers: &str) -> anyhow::Result<KafkaSettings> {
     let settings = KafkaSettings::read(&Variables::from_env())?;
     match settings.refusal(brokers, KAFKA_REFUSES_WITHIN) {
         Some(refusal) => anyhow::bail!("cannot connect to Kafka at {brokers}: {refusal}"),

@@ -39,7 +39,6 @@ const TLS: Names<'static> = Names {
 
 /// What Kafka Connect and PostgreSQL need for one service.
 #[derive(Debug, Clone, Serialize)]
-#[non_exhaustive]
 pub struct Connector {
     /// Also that of its slot.
     pub name: String,

@@ -20,6 +20,5 @@ pub fn describe(failed: &FailedExchange, currency: &str) -> String {
                 returns.collect::<Vec<_>>().join(" and ")
             )
         }
-        _ => "an exchange has failed".to_owned(),
     }
 }

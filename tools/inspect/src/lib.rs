@@ -4,7 +4,6 @@
 //! They connect to the [`endpoints`], and read the services' [`records`] and the servers' [`health`].
 
 pub mod audit;
-mod compat;
 pub mod connect;
 pub mod debezium;
 pub mod doctor;

@@ -215,7 +215,7 @@ impl Evidence {
 
     /// The version of an aggregate: that of its latest event. Callers choose the
     /// ids, so one id may name different things in two services.
-    pub fn version_of(&self, service: Service, aggregate_id: &str) -> Option<i64> {
+    pub(crate) fn version_of(&self, service: Service, aggregate_id: &str) -> Option<i64> {
         let id = aggregate_id.parse().ok()?;
         match service {
             Service::Order => self.orders.get(&id).map(|order| order.version),
@@ -225,7 +225,7 @@ impl Evidence {
     }
 }
 
-/// What has happened after the sales of some [`Evidence`], and other facts that this released type cannot have.
+/// What has happened after the sales of some [`Evidence`], and other facts beside it.
 #[derive(Debug, Default)]
 pub(crate) struct Sales {
     pub(crate) orders: BTreeMap<Uuid, AfterSale>,

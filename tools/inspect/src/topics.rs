@@ -25,9 +25,6 @@ use crate::{
     health::advertised,
 };
 
-#[doc(hidden)]
-pub use crate::compat::topics::*;
-
 /// Partitions of a new topic. librdkafka sends one request for each partition, so more of them cost CPU time.
 pub const DEFAULT_PARTITIONS: i32 = 3;
 
@@ -50,7 +47,6 @@ type Admin = AdminClient<DefaultClientContext>;
 
 /// How new topics are laid out. `None`: the safe value for the number of brokers, and at least the cluster's default.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Layout {
     pub partitions: i32,
     pub replicas: Option<i16>,
@@ -85,7 +81,7 @@ pub fn names(prefix: &str) -> [String; Service::ALL.len()] {
 }
 
 /// The service whose events are on a topic.
-pub fn service_of(topic: &str) -> Option<Service> {
+pub(crate) fn service_of(topic: &str) -> Option<Service> {
     let mut services = Service::ALL.into_iter();
     services.find(|service| topic.ends_with(&service.topic("")))
 }

@@ -7,12 +7,9 @@
 mod archive;
 mod catalogue;
 pub mod commands;
-mod compat;
 mod outbox_views;
 
 pub use commands::webhook::Webhook;
-#[doc(hidden)]
-pub use compat::*;
 pub use tercet_participant_check::Participant;
 
 #[cfg(doctest)]

@@ -14,7 +14,7 @@ use time::format_description::well_known::Rfc3339;
 use uuid::Uuid;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct QuarantinedView<S = Service> {
+pub(crate) struct QuarantinedView<S = Service> {
     pub event_id: Uuid,
     /// Whose outbox it is in.
     pub service: S,
@@ -64,7 +64,7 @@ impl<S: Display + Serialize> Record for QuarantinedView<S> {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct DecisionView<S = Service> {
+pub(crate) struct DecisionView<S = Service> {
     pub event_id: Uuid,
     /// Whose outbox it is in.
     pub service: S,

@@ -4,7 +4,7 @@ use std::mem::discriminant;
 
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
-use tercet_contracts::current::events::v1 as pb;
+use tercet_contracts::events::v1 as pb;
 
 use super::{
     commands::{is_refusal, short_name},

@@ -1,6 +1,6 @@
 //! The commands of each role: the table "Commands" of docs/reference/protocol.md, and what must precede each.
 
-use tercet_contracts::current::saga::v1::Direction;
+use tercet_contracts::saga::v1::Direction;
 use tercet_order_model::saga::steps::{
     CAPTURE_PAYMENT, CHARGE_PAYMENT, COMMIT_STOCK, HOLD_PAYMENT, REFUND_PAYMENT, REFUND_RETURN,
     RESERVE_STOCK, RESTOCK_LINES, RETURN_STOCK, SELL_STOCK,

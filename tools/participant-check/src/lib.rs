@@ -26,7 +26,6 @@ use self::{role::Role, run::Run, topic::Topic};
 
 /// The commands for the authors of participants.
 #[derive(Debug, Subcommand)]
-#[non_exhaustive]
 pub enum Participant {
     /// Test a participant in any language against the protocol
     Check(Check),

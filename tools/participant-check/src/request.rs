@@ -2,12 +2,9 @@
 
 use tercet_client::remote::Remote;
 use tercet_contracts::{
-    current::{
-        inventory::v1 as inventory,
-        payment::v1 as payment,
-        saga::v1::{CommandAck, CommandContext, ExecuteRequest},
-    },
-    message,
+    inventory::v1 as inventory,
+    payment::v1 as payment,
+    saga::v1::{CommandAck, CommandContext, ExecuteRequest},
 };
 use tonic::Status;
 
@@ -59,8 +56,12 @@ impl Request {
         }];
         let mut waiting_reason = String::new();
         macro_rules! call {
-            ($client:ident.$method:ident, $($message:tt)+) => {
-                remote.$client().$method(remote.request(message!($($message)+))).await?.into_inner()
+            ($client:ident.$method:ident, $message:expr) => {
+                remote
+                    .$client()
+                    .$method(remote.request($message))
+                    .await?
+                    .into_inner()
             };
         }
         #[rustfmt::skip]
@@ -74,12 +75,12 @@ impl Request {
             Rpc::ReturnStock => call!(stock.return_stock,
                 inventory::ReturnStockRequest { context, reservation_id, order_id }).ack,
             Rpc::RestockLines => call!(restock.restock_lines,
-                inventory::RestockLinesRequest { context, reservation_id, order_id, lines }).ack,
+                inventory::RestockLinesRequest { context, reservation_id, order_id, lines, unsellable: false }).ack,
             Rpc::ChargePayment => call!(payment_service.charge_payment, payment::ChargePaymentRequest {
-                context, payment_id, order_id, amount_minor, currency, payment_method: argument }).ack,
+                context, payment_id, order_id, amount_minor, currency, payment_method: argument, ..Default::default() }).ack,
             Rpc::HoldPayment => call!(payment_service.hold_payment, payment::HoldPaymentRequest {
                 context, payment_id, order_id, amount_minor, currency, payment_method: argument,
-                challenge_ttl: Some(TTL) }).ack,
+                challenge_ttl: Some(TTL), ..Default::default() }).ack,
             Rpc::CapturePayment => call!(payment_service.capture_payment,
                 payment::CapturePaymentRequest { context, payment_id }).ack,
             Rpc::RefundPayment => call!(payment_service.refund_payment,

@@ -2,7 +2,7 @@
 
 use clap::{ArgGroup, Args};
 use tercet_client::service::Service;
-use tercet_contracts::current::saga::v1::Direction;
+use tercet_contracts::saga::v1::Direction;
 
 use super::commands::{
     Command, EXECUTE, EXECUTE_UNDO, INVENTORY, OTHER_STEP, PAYMENT, Position, Rpc,

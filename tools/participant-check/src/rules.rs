@@ -7,7 +7,7 @@ use serde_json::Value;
 use tercet_contracts::{
     ERROR_DOMAIN,
     command::{HIGHEST_EPOCH, STALE_EPOCH, STEP_ALREADY_UNDONE},
-    current::saga::v1::{CommandContext, DecidedOutcome, Direction, command_ack::State},
+    saga::v1::{CommandContext, DecidedOutcome, Direction, command_ack::State},
 };
 use tercet_grpc_status::decode;
 use tonic::Code;

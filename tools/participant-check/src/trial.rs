@@ -6,7 +6,7 @@ use futures::future::join_all;
 use tercet_client::{ids, remote::Remote};
 use tercet_contracts::{
     command::command_id,
-    current::saga::v1::{CommandContext, DecidedOutcome, command_ack::State},
+    saga::v1::{CommandContext, DecidedOutcome, command_ack::State},
 };
 use tercet_grpc_status::{code_name, decode};
 use tokio::time::{Instant, sleep};

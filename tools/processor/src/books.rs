@@ -40,7 +40,6 @@ enum Object {
 
 /// An intent, and what became of it.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct History {
     pub intent: Intent,
     /// Oldest first.

@@ -15,7 +15,6 @@ const NEAR_SECONDS: i64 = 600;
 const INTENTS_MAX: usize = 200;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ExtraCharge {
     pub intent_id: String,
     /// Less what was refunded outside Tercet, and what lost disputes have returned.

@@ -6,7 +6,6 @@
 mod account;
 mod api;
 mod books;
-mod compat;
 mod extra;
 pub mod objects;
 mod periods;

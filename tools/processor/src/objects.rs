@@ -5,7 +5,6 @@ use tercet_payment_model::is_exchange_adjustment;
 use uuid::Uuid;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Intent {
     pub id: String,
     pub created: i64,
@@ -61,7 +60,6 @@ impl Intent {
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Refund {
     pub id: String,
     pub created: i64,
@@ -94,7 +92,6 @@ impl Refund {
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Dispute {
     pub id: String,
     pub created: i64,

@@ -8,7 +8,6 @@
 
 mod category;
 mod compare;
-mod compat;
 mod finding;
 mod identify;
 mod in_memory;
@@ -24,10 +23,10 @@ mod unchecked;
 mod uncompared;
 mod zone;
 
-#[doc(hidden)]
-pub use compat::*;
-pub use finding::{Difference, Kind};
-pub use in_memory::{Movement, RecordedMovement, Report, compare, load};
+pub use finding::Difference;
+pub use finding::Kind;
+pub use in_memory::RecordedMovement;
+pub use in_memory::{Movement, Report, compare, load};
 pub use period::Bound;
 pub use run::{Reconciliation, Sides};
 pub use zone::Zone;

@@ -40,7 +40,7 @@ pub struct Recover {
     #[arg(long, value_name = "TIME", value_parser = parse_time, required_unless_present_any = ["mark", "unmark"])]
     since: Option<OffsetDateTime>,
     /// Only mark these databases as restored, if their services cannot notice it; see tercet explain recovery
-    #[arg(long, alias = "hold", value_name = "SERVICE", value_parser = parse_service)]
+    #[arg(long, value_name = "SERVICE", value_parser = parse_service)]
     #[arg(value_delimiter = ',', conflicts_with_all = ["since", "dry_run"])]
     mark: Vec<Service>,
     /// Only remove the mark of these databases, which have lost nothing: for a planned move, or after a wrong --mark

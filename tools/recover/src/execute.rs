@@ -12,19 +12,16 @@ use tercet_client::{
 };
 use tercet_contracts::{
     command::command_id,
-    current::{
-        inventory::v1::{
-            CommitReservationRequest, ReleaseReservationRequest, ReserveStockRequest,
-            RestockLinesRequest, ReturnStockRequest, StockLine,
-        },
-        order::v1::{CancelOrderRequest, ReturnLinesRequest, Units},
-        payment::v1::{CheckPaymentRequest, DoubtPaymentRequest, RefundPaymentRequest},
-        saga::v1::{
-            Direction::{Backward, Forward},
-            RetrySagaRequest, TurnBackSagaRequest, Wish,
-        },
+    inventory::v1::{
+        CommitReservationRequest, ReleaseReservationRequest, ReserveStockRequest,
+        RestockLinesRequest, ReturnStockRequest, StockLine,
     },
-    message,
+    order::v1::{CancelOrderRequest, ReturnLinesRequest, Units},
+    payment::v1::{CheckPaymentRequest, DoubtPaymentRequest, RefundPaymentRequest},
+    saga::v1::{
+        Direction::{Backward, Forward},
+        RetrySagaRequest, TurnBackSagaRequest, Wish,
+    },
 };
 use tercet_inventory_model::recovery::RECOVERY_METADATA;
 use tercet_order_model::{
@@ -92,7 +89,7 @@ impl Executor<'_> {
             }
             Step::CheckPayment => {
                 let payment_id = id_in(facts, Service::Payment);
-                let request = message!(CheckPaymentRequest { payment_id });
+                let request = CheckPaymentRequest { payment_id };
                 call!(
                     self.services.payment,
                     payment_admin_service.check_payment,
@@ -169,11 +166,11 @@ impl Executor<'_> {
     }
 
     async fn reopen(&self, facts: &Facts) -> Result<(), Failure> {
-        let request = message!(DoubtPaymentRequest {
+        let request = DoubtPaymentRequest {
             payment_id: id_in(facts, Service::Payment),
             actor: self.operator.actor.to_owned(),
             reason: self.operator.reason.to_owned(),
-        });
+        };
         call!(
             self.services.payment,
             payment_service.doubt_payment,
@@ -188,14 +185,12 @@ impl Executor<'_> {
             &self.participants.payment,
             facts.payment.clone().unwrap_or_default(),
         );
-        let message = |context| {
-            message!(RefundPaymentRequest {
-                context,
-                payment_id: payment.id.to_string(),
-                order_id: facts.id.to_string(),
-                amount_minor: payment.amount_minor,
-                currency: payment.currency.clone(),
-            })
+        let message = |context| RefundPaymentRequest {
+            context,
+            payment_id: payment.id.to_string(),
+            order_id: facts.id.to_string(),
+            amount_minor: payment.amount_minor,
+            currency: payment.currency.clone(),
         };
         let send = |it| async move { remote.payment_service().refund_payment(it).await };
         let step = payment.charge_step.as_deref().unwrap_or(CHARGE_PAYMENT);
@@ -283,20 +278,19 @@ impl Executor<'_> {
     }
 
     async fn repeat_return(&self, order: &Order, lost: &Return) -> Result<(), Failure> {
-        let lines = lost.lines.iter().map(|(sku, &quantity)| {
-            message!(Units {
-                sku: sku.clone(),
-                quantity
-            })
+        let lines = lost.lines.iter().map(|(sku, &quantity)| Units {
+            sku: sku.clone(),
+            quantity,
         });
-        let message = message!(ReturnLinesRequest {
+        let message = ReturnLinesRequest {
             order_id: order.id.to_string(),
             lines: lines.collect(),
             unsellable: lost.is_unsellable,
             refund_shipping: lost.refunds_shipping,
             unshipped: lost.only_unshipped,
-            amount_minor: (lost.deducted_minor > 0).then_some(lost.amount_minor)
-        });
+            amount_minor: (lost.deducted_minor > 0).then_some(lost.amount_minor),
+            ..Default::default()
+        };
         let remote = &self.services.order;
         let request = with_operator(
             remote.keyed(message, &lost.key)?,
@@ -312,7 +306,7 @@ impl Executor<'_> {
         let (remote, order_id) = (&self.services.order, order.id.to_string());
         // One key for the run, so that a cancellation whose refund is refused does not begin again in each round.
         let key = format!("tercet-recover-{order_id}-{}", self.run_id);
-        let mut request = remote.keyed(message!(CancelOrderRequest { order_id }), &key)?;
+        let mut request = remote.keyed(CancelOrderRequest { order_id }, &key)?;
         if let Some(id) = lost_saga.and_then(|id| id.to_string().parse().ok()) {
             request.metadata_mut().insert(LOST_SAGA_METADATA, id);
         }
@@ -324,10 +318,10 @@ impl Executor<'_> {
 
     async fn continue_saga(&self, facts: &Facts, saga: &LiveSaga) -> Result<(), Failure> {
         saved(self.restore_outcomes(facts).await)?;
-        let request = message!(RetrySagaRequest {
+        let request = RetrySagaRequest {
             saga_id: saga.id.to_string(),
             wish: Some(self.wish(saga.version)),
-        });
+        };
         call!(self.services.order, saga_admin_service.retry_saga, request)
             .await
             .map(drop)
@@ -342,10 +336,10 @@ impl Executor<'_> {
     }
 
     async fn compensate(&self, order: &Order) -> Result<(), Failure> {
-        let request = message!(TurnBackSagaRequest {
+        let request = TurnBackSagaRequest {
             saga_id: order.saga_id.to_string(),
             wish: Some(self.wish(order.saga_version)),
-        });
+        };
         call!(
             self.services.order,
             saga_admin_service.turn_back_saga,

@@ -120,13 +120,15 @@ impl Facts {
         }
         let story = self.story().filter(|story| !story.lines.is_empty())?;
         let confirmation = story.confirmation?;
-        let mut order = Order::default();
-        order.id = self.id;
-        order.saga_id = confirmation.saga_id;
-        order.reservation_id = confirmation.reservation_id;
-        order.has_hold = story.has_hold;
-        order.lines.clone_from(&story.lines);
-        order.after_sale.clone_from(&story.after_sale);
+        let order = Order {
+            id: self.id,
+            saga_id: confirmation.saga_id,
+            reservation_id: confirmation.reservation_id,
+            has_hold: story.has_hold,
+            lines: story.lines.clone(),
+            after_sale: story.after_sale.clone(),
+            ..Order::default()
+        };
         Some(Cow::Owned(order))
     }
 

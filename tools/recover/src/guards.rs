@@ -13,11 +13,8 @@ use tercet_connect::{
     kafka::{KafkaSettings, Verdict},
 };
 use tercet_contracts::{
-    current::{
-        admin::v1::FindIdRequest, inventory::v1::GetReservationRequest, order::v1::GetOrderRequest,
-        payment::v1::GetPaymentRequest,
-    },
-    message,
+    admin::v1::FindIdRequest, inventory::v1::GetReservationRequest, order::v1::GetOrderRequest,
+    payment::v1::GetPaymentRequest,
 };
 use tercet_inspect::{
     endpoints::Endpoints,
@@ -264,13 +261,16 @@ async fn check_lost(services: &Services, service: Service, id: Uuid) -> Result<(
     let (remote, text) = (&services[service], id.to_string());
     let found = match service {
         Service::Order => {
-            let request = message!(GetOrderRequest { order_id: text });
+            let request = GetOrderRequest {
+                order_id: text,
+                ..Default::default()
+            };
             call!(remote, order_service.get_order, request)
                 .await
                 .map(drop)
         }
         Service::Payment => {
-            let request = message!(GetPaymentRequest { payment_id: text });
+            let request = GetPaymentRequest { payment_id: text };
             call!(remote, payment_service.get_payment, request)
                 .await
                 .map(drop)

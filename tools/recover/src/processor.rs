@@ -108,11 +108,11 @@ fn charge(payment_id: Uuid, history: &History) -> Charge {
 }
 
 fn capture(payment_id: Uuid, intent: &Intent, minor: i64) -> Capture {
-    let mut capture = Capture::default();
-    capture.payment_id = payment_id;
-    capture.intent_id.clone_from(&intent.id);
-    capture.amount_minor = minor;
-    capture.currency = intent.currency.to_uppercase();
-    capture.created = intent.created;
-    capture
+    Capture {
+        payment_id,
+        intent_id: intent.id.clone(),
+        amount_minor: minor,
+        currency: intent.currency.to_uppercase(),
+        created: intent.created,
+    }
 }

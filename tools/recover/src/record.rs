@@ -6,11 +6,8 @@ use prost::Name;
 use serde::Serialize;
 use sqlx::{Connection as _, PgConnection};
 use tercet_client::service::Service;
-use tercet_contracts::{
-    current::events::v1::{
-        OrderCancelled, OrderPaymentWithdrawn, OrderRefundFailed, OrderRefundResolved,
-    },
-    message,
+use tercet_contracts::events::v1::{
+    OrderCancelled, OrderPaymentWithdrawn, OrderRefundFailed, OrderRefundResolved,
 };
 use tercet_order_model::{
     MODEL, OrderState,
@@ -90,11 +87,12 @@ pub(crate) async fn record(
 
 /// Consumers may have seen the order confirmed, and must not ship it.
 fn cancelled(order_id: Uuid, version: i64, topic: &str) -> serde_json::Result<NewEvent> {
-    let event = message!(OrderCancelled {
+    let event = OrderCancelled {
         order_id: order_id.to_string(),
         reason: "ORDER_LOST".to_owned(),
         message: "the shop has lost the order; any payment is refunded".to_owned(),
-    });
+        ..Default::default()
+    };
     let mut event = new_event(order_id, version, topic, &event)?;
     event.event_id = EventId::of_fact(order_id, &event.event_type, order_id).uuid();
     Ok(event)
@@ -117,7 +115,8 @@ async fn show_payment(tx: &mut PgConnection, facts: &Facts, topic: &str) -> anyh
         ($name:ident { $($field:ident: $value:expr),* }) => {{
             let order_id = order.id.to_string();
             let reference = order.reference.clone().unwrap_or_default();
-            let event = message!($name { order_id, reference, $($field: $value),* });
+            #[allow(clippy::needless_update, reason = "only some events have further fields")]
+            let event = $name { order_id, reference, $($field: $value,)* ..Default::default() };
             version += 1;
             tercet_outbox::enqueue(tx, new_event(order.id, version, topic, &event)?).await?;
         }};

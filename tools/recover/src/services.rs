@@ -10,7 +10,7 @@ use tercet_client::{
 use tercet_connect::{Secret, Variables};
 use tercet_contracts::{
     command::{HIGHEST_EPOCH, command_id},
-    current::saga::v1::{CommandContext, Direction},
+    saga::v1::{CommandContext, Direction},
 };
 use tonic::{Request, Status};
 use uuid::Uuid;

@@ -57,7 +57,7 @@ impl Stack {
     }
 
     /// Runs the SQL of a service's connector, and gives that to Kafka Connect. Returns its name.
-    pub async fn register_connector(&self, service: Service) -> anyhow::Result<String> {
+    pub(crate) async fn register_connector(&self, service: Service) -> anyhow::Result<String> {
         let url = &self.databases[service].admin_url;
         let password = if self.options.has_public_logins {
             format!("{service}_debezium")

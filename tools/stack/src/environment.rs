@@ -8,17 +8,6 @@ use super::{Databases, Part, StackOptions, Timings, ports::Ports};
 
 const WEBHOOK_SECRET: &str = "whsec_tercet";
 
-/// The settings that have a former name. A stack gives both names the same value: the programs of an earlier release
-/// know only the former one, and a service refuses two that differ, as when it inherits one from the shell.
-const RENAMED: [[&str; 2]; 3] = [
-    ["ORDER_RESERVATION_TTL_SECONDS", "ORDER_HOLD_TTL_SECONDS"],
-    ["ORDER_ALLOW_SHORT_RESERVATION", "ORDER_ALLOW_SHORT_HOLD"],
-    [
-        "INVENTORY_RESERVATION_MAX_SECONDS",
-        "INVENTORY_HOLD_MAX_SECONDS",
-    ],
-];
-
 /// Everything that the processes' settings are made of.
 pub(crate) struct Wiring<'a> {
     pub(crate) options: &'a StackOptions,
@@ -34,7 +23,7 @@ impl Wiring<'_> {
         let mut variables = shared.unwrap_or_default();
         variables.extend(part.own_variables(self));
         variables.extend(self.options.extra.get(&part).cloned().unwrap_or_default());
-        under_all_names(&variables)
+        variables
     }
 
     pub(crate) fn broker(&self) -> Vec<(String, String)> {
@@ -160,25 +149,6 @@ impl Wiring<'_> {
             set("LOG_FORMAT", "json"),
         ]
     }
-}
-
-/// All names of the setting that `name` names: itself, unless the setting was renamed.
-pub(crate) fn names_of(name: &str) -> Vec<&str> {
-    for [present, former] in RENAMED {
-        if name == present || name == former {
-            return vec![present, former];
-        }
-    }
-    vec![name]
-}
-
-/// Keeps the order, so the value that was set last counts, under whichever name.
-fn under_all_names(variables: &[(String, String)]) -> Vec<(String, String)> {
-    let mut all = Vec::new();
-    for (name, value) in variables {
-        all.extend(names_of(name).into_iter().map(|name| set(name, value)));
-    }
-    all
 }
 
 fn set(name: &str, value: impl Display) -> (String, String) {

@@ -3,12 +3,10 @@
 //! Each stack has a run directory, with a log for each process, and a unique name for its databases and
 //! topics, so that several stacks can share a PostgreSQL server and a Kafka broker.
 //!
-//! The hidden items are for `tercet-harness` only, except the former names in `compat`, which are for programs that
-//! were written for an earlier release.
+//! The hidden items are for `tercet-harness` only.
 
 #![warn(missing_docs)]
 
-mod compat;
 mod databases;
 mod debezium;
 mod endpoints;

@@ -23,7 +23,6 @@ pub fn use_this_program() {
 /// What runs the parts.
 #[derive(Debug)]
 #[doc(hidden)]
-#[non_exhaustive]
 pub enum Programs {
     /// `tercet`, which runs every part.
     Tercet(PathBuf),

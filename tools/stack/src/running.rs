@@ -19,10 +19,7 @@ use tercet_testbed::{
 };
 
 use super::{
-    Broker, Databases, Part, Programs, StackOptions,
-    environment::{Wiring, names_of},
-    logins,
-    ports::Ports,
+    Broker, Databases, Part, Programs, StackOptions, environment::Wiring, logins, ports::Ports,
 };
 
 const READY_WITHIN: Duration = Duration::from_mins(3);
@@ -243,11 +240,9 @@ impl Stack {
         value: Option<&str>,
     ) -> anyhow::Result<()> {
         let process = self.process(part)?;
-        for name in names_of(name) {
-            match value {
-                Some(value) => process.set_variable(name, value),
-                None => process.remove_variable(name),
-            }
+        match value {
+            Some(value) => process.set_variable(name, value),
+            None => process.remove_variable(name),
         }
         Ok(())
     }

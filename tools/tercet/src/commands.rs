@@ -11,9 +11,6 @@ use tercet_client::{
 use tercet_inspect::doctor::{Check, Purpose};
 use tercet_operator::commands::Command as Operator;
 
-#[doc(hidden)]
-pub use crate::compat::commands::*;
-
 /// A command and its arguments.
 #[derive(Debug, Subcommand)]
 pub enum Command {

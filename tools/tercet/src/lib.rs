@@ -5,7 +5,6 @@
 
 mod any_command;
 pub mod commands;
-mod compat;
 mod completions;
 mod explain;
 mod help;
@@ -24,8 +23,6 @@ use tercet_client::{
 use tercet_connect::{Variables, arguments::read_secret_files};
 
 use crate::any_command::AnyCommand;
-#[doc(hidden)]
-pub use crate::compat::*;
 
 /// Parses the command line, runs the command, and returns its exit code.
 pub async fn run() -> ExitCode {

@@ -63,9 +63,10 @@ pub(crate) fn help() -> String {
 #[cfg(test)]
 mod tests {
     use clap::Parser as _;
+    use tercet_client::settings::Arguments;
 
     use super::*;
-    use crate::{commands::Command, settings::Arguments};
+    use crate::commands::Command;
 
     #[test]
     fn options_after_the_service_are_passed_to_it() {

@@ -4,10 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use futures::future;
 use tercet_client::remote::Remote;
-use tercet_contracts::{
-    current::order::v1::{self as pb, Order, PlaceOrderRequest},
-    message,
-};
+use tercet_contracts::order::v1::{self as pb, Order, PlaceOrderRequest};
 use tercet_grpc_status::is_transient;
 use tokio::{
     sync::Semaphore,
@@ -216,36 +213,39 @@ impl Customer {
                 orders.place_order(request).await?.into_inner().order
             }
             Operation::Get(id) => {
-                let request = remote.request(message!(pb::GetOrderRequest {
-                    order_id: id.to_owned()
-                }));
+                let request = remote.request(pb::GetOrderRequest {
+                    order_id: id.to_owned(),
+                    ..Default::default()
+                });
                 orders.get_order(request).await?.into_inner().order
             }
             Operation::Cancel(id) => {
-                let request = message!(pb::CancelOrderRequest {
-                    order_id: id.to_owned()
-                });
+                let request = pb::CancelOrderRequest {
+                    order_id: id.to_owned(),
+                };
                 let request = remote
                     .keyed(request, &format!("cancel-{key}"))
                     .map_err(bad_key)?;
                 orders.cancel_order(request).await?.into_inner().order
             }
             Operation::Ship(id) => {
-                let request = remote.request(message!(pb::ReportShipmentRequest {
+                let request = remote.request(pb::ReportShipmentRequest {
                     order_id: id.to_owned(),
                     tracking_number: key.clone(),
-                }));
+                    ..Default::default()
+                });
                 orders.report_shipment(request).await?.into_inner().order
             }
             Operation::Return(id, sku) => {
-                let unit = message!(pb::Units {
+                let unit = pb::Units {
                     sku: sku.to_owned(),
-                    quantity: 1
-                });
-                let request = message!(pb::ReturnLinesRequest {
+                    quantity: 1,
+                };
+                let request = pb::ReturnLinesRequest {
                     order_id: id.to_owned(),
-                    lines: vec![unit]
-                });
+                    lines: vec![unit],
+                    ..Default::default()
+                };
                 let request = remote.keyed(request, "return").map_err(bad_key)?;
                 orders.return_lines(request).await?.into_inner().order
             }

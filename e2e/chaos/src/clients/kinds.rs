@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use tercet_contracts::current::order::v1::{Order, order::State};
+use tercet_contracts::order::v1::{Order, order::State};
 
 /// Enough that concurrent orders rarely wait for each other.
 pub(super) const PRODUCTS: usize = 50;

@@ -9,10 +9,7 @@ use std::{convert::Infallible, ops::Range, sync::Arc, time::Duration};
 use anyhow::anyhow;
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 use tercet_client::{remote::Remote, service::Service};
-use tercet_contracts::{
-    current::order::v1::{OrderLine, PlaceOrderRequest},
-    message,
-};
+use tercet_contracts::order::v1::{OrderLine, PlaceOrderRequest};
 use tokio::{
     sync::Semaphore,
     task::JoinSet,
@@ -101,13 +98,18 @@ fn request(kind: &Kind, number: usize, random: &mut StdRng) -> PlaceOrderRequest
         .map(|_| sku(random.random_range(0..PRODUCTS)))
         .collect();
     skus.extend(kind.extra_sku.map(str::to_owned));
-    let line = |sku| message!(OrderLine { sku, quantity: 1 });
+    let line = |sku| OrderLine {
+        sku,
+        quantity: 1,
+        ..Default::default()
+    };
     let card = kind.cards.choose(random).copied().unwrap_or_default();
-    message!(PlaceOrderRequest {
+    PlaceOrderRequest {
         customer_id: customer_id(number),
         currency: "EUR".to_owned(),
         payment_method: card.to_owned(),
         lines: skus.into_iter().map(line).collect(),
         customer_present: kind.has_hold,
-    })
+        ..Default::default()
+    }
 }

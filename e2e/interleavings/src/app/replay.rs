@@ -1,4 +1,4 @@
-//! A [`CardProcessor`] that gives an attempt the responses that it had before, and stops it at its next call.
+//! A [`Gateway`] that gives an attempt the responses that it had before, and stops it at its next call.
 
 use std::{
     collections::VecDeque,
@@ -14,8 +14,8 @@ use crate::{
         ListedRefund, PaymentId, ProcessorEvent, Reason, RefundList, disputes::dispute::Dispute,
     },
     gateway::{
-        CardKind, CardProcessor, CreatedRefund, FailureCause, HoldCall, HoldState, Intent,
-        IntentId, IntentRequest, IntentState, Intervals, NewRefund, ProcessorFailure,
+        CardKind, CreatedRefund, Failure, FailureCause, Gateway, HoldCall, HoldState, Intent,
+        IntentId, IntentRequest, IntentState, Intervals, NewRefund,
     },
     processor::{self, Call, Request, Response},
     rows::NOW,
@@ -47,7 +47,7 @@ impl Replay {
         pending().await
     }
 
-    async fn intent(&self, call: Call, key: Option<String>) -> Result<Intent, ProcessorFailure> {
+    async fn intent(&self, call: Call, key: Option<String>) -> Result<Intent, Failure> {
         use processor::Intent as At;
         let (id, state) = match self.send(call, key).await {
             Response::Intent(id, state) => (IntentId(id.to_string()), state),
@@ -64,12 +64,12 @@ impl Replay {
     }
 }
 
-impl CardProcessor for Replay {
+impl Gateway for Replay {
     fn intervals(&self) -> Intervals {
         Intervals::default()
     }
 
-    async fn create_intent(&self, new: &IntentRequest<'_>) -> Result<Intent, ProcessorFailure> {
+    async fn create_intent(&self, new: &IntentRequest<'_>) -> Result<Intent, Failure> {
         self.intent(Call::Create, Some(format!("create:{}", new.key_number)))
             .await
     }
@@ -80,7 +80,7 @@ impl CardProcessor for Replay {
         _: PaymentId,
         key_number: u32,
         _: CardKind<'_>,
-    ) -> Result<Intent, ProcessorFailure> {
+    ) -> Result<Intent, Failure> {
         self.intent(
             Call::Charge(index(intent)),
             Some(format!("charge:{key_number}")),
@@ -88,11 +88,11 @@ impl CardProcessor for Replay {
         .await
     }
 
-    async fn cancel_intent(&self, intent: &IntentId) -> Result<Intent, ProcessorFailure> {
+    async fn cancel_intent(&self, intent: &IntentId) -> Result<Intent, Failure> {
         self.intent(Call::Cancel(index(intent)), None).await
     }
 
-    async fn retrieve_intent(&self, intent: &IntentId) -> Result<Intent, ProcessorFailure> {
+    async fn retrieve_intent(&self, intent: &IntentId) -> Result<Intent, Failure> {
         self.intent(Call::Read(index(intent)), None).await
     }
 
@@ -101,7 +101,7 @@ impl CardProcessor for Replay {
         intent: &IntentId,
         _: PaymentId,
         call: HoldCall<'_>,
-    ) -> Result<HoldState, ProcessorFailure> {
+    ) -> Result<HoldState, Failure> {
         use processor::Intent as At;
         let id = index(intent);
         let (call, key) = match call {
@@ -129,7 +129,7 @@ impl CardProcessor for Replay {
         })
     }
 
-    async fn create_refund(&self, new: &NewRefund) -> Result<CreatedRefund, ProcessorFailure> {
+    async fn create_refund(&self, new: &NewRefund) -> Result<CreatedRefund, Failure> {
         let call = Call::Refund(new.refund_id, new.amount_minor);
         match self.send(call, Some(new.idempotency_key.clone())).await {
             Response::Refund(id, state) => Ok(CreatedRefund {
@@ -140,7 +140,7 @@ impl CardProcessor for Replay {
         }
     }
 
-    async fn list_refunds(&self, _: &IntentId) -> Result<RefundList, ProcessorFailure> {
+    async fn list_refunds(&self, _: &IntentId) -> Result<RefundList, Failure> {
         let listed = |(id, it): (usize, processor::Refund)| ListedRefund {
             id: id.to_string(),
             refund_id: Some(it.id),
@@ -165,29 +165,26 @@ impl CardProcessor for Replay {
         &self,
         _: PaymentId,
         _: Range<OffsetDateTime>,
-    ) -> Result<Vec<Intent>, ProcessorFailure> {
+    ) -> Result<Vec<Intent>, Failure> {
         pending().await
     }
 
-    async fn find_payment(&self, _: &IntentId) -> Result<Option<PaymentId>, ProcessorFailure> {
+    async fn find_payment(&self, _: &IntentId) -> Result<Option<PaymentId>, Failure> {
         pending().await
     }
 
-    async fn list_disputes(&self, _: &IntentId) -> Result<Vec<Dispute>, ProcessorFailure> {
+    async fn list_disputes(&self, _: &IntentId) -> Result<Vec<Dispute>, Failure> {
         pending().await
     }
 
     async fn list_challenge_events(
         &self,
         _: OffsetDateTime,
-    ) -> Result<Vec<ProcessorEvent>, ProcessorFailure> {
+    ) -> Result<Vec<ProcessorEvent>, Failure> {
         pending().await
     }
 
-    async fn list_events(
-        &self,
-        _: OffsetDateTime,
-    ) -> Result<Vec<ProcessorEvent>, ProcessorFailure> {
+    async fn list_events(&self, _: OffsetDateTime) -> Result<Vec<ProcessorEvent>, Failure> {
         pending().await
     }
 }
@@ -200,11 +197,11 @@ fn declined() -> Reason {
     Reason::from_code("CARD_DECLINED")
 }
 
-fn failure(response: &Response) -> ProcessorFailure {
+fn failure(response: &Response) -> Failure {
     let detail = String::new();
     let cause = match response {
         Response::Refused => {
-            return ProcessorFailure::Refused {
+            return Failure::Refused {
                 reason: Reason::from_code("REFUSED"),
                 detail,
             };
@@ -213,5 +210,5 @@ fn failure(response: &Response) -> ProcessorFailure {
         Response::TimedOut => FailureCause::TimedOut,
         _ => FailureCause::Inconclusive,
     };
-    ProcessorFailure::Unknown { cause, detail }
+    Failure::Unknown { cause, detail }
 }

@@ -7,7 +7,7 @@ use futures::FutureExt as _;
 
 use super::{attempt::Attempt, replay::Replay};
 use crate::{
-    domain::{ApiOperation, AttemptResult, ChargeOutcome, HoldStage, Status, refund::Origin},
+    domain::{AttemptResult, ChargeOutcome, HoldStage, Operation, Status, refund::Origin},
     network::Message,
     processor::{Request, Response},
     rows::{Payments, Worker},
@@ -41,7 +41,7 @@ pub(crate) fn steps(steps: &mut Steps<'_>) {
                         .calls
                         .0
                         .iter()
-                        .any(|it| it.operation != ApiOperation::CreateIntent);
+                        .any(|it| it.operation != Operation::CreateIntent);
                     world.save_result(&worker.claim, &result, attempt.intent_id)
                 });
             }

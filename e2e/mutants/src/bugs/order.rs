@@ -9,7 +9,7 @@ pub(super) const BUGS: &[Bug] = &[
         before: "withdrawn_minor > 0 && !accepts_withdrawn",
         after: "withdrawn_minor < 0 && !accepts_withdrawn",
         test: Unit(
-            "layers::domain::after_sale::tests::withdrawn_money_stops_a_claim_that_does_not_accept_it_and_no_parcel",
+            "domain::after_sale::tests::withdrawn_money_stops_a_claim_that_does_not_accept_it_and_no_parcel",
         ),
     },
     Bug {
@@ -17,9 +17,7 @@ pub(super) const BUGS: &[Bug] = &[
         file: "services/order/src/domain/after_sale/returns.rs",
         before: "amount_minor == share_minor",
         after: "amount_minor >= share_minor",
-        test: Unit(
-            "layers::domain::after_sale::tests::return_refunds_a_stated_amount_from_0_to_its_share",
-        ),
+        test: Unit("domain::after_sale::tests::return_refunds_a_stated_amount_from_0_to_its_share"),
     },
     Bug {
         name: "a shipped order is cancelled after its release",
@@ -27,7 +25,7 @@ pub(super) const BUGS: &[Bug] = &[
         before: "is_with_warehouse()",
         after: "is_claimed",
         test: Unit(
-            "layers::domain::after_sale::tests::customer_gets_no_money_for_what_is_claimed_or_shipped_or_after_the_limit",
+            "domain::after_sale::tests::customer_gets_no_money_for_what_is_claimed_or_shipped_or_after_the_limit",
         ),
     },
     Bug {
@@ -36,7 +34,7 @@ pub(super) const BUGS: &[Bug] = &[
         before: "request.only_unshipped || party != Party::Shop",
         after: "request.only_unshipped",
         test: Unit(
-            "layers::domain::after_sale::tests::customer_gets_no_money_for_what_is_claimed_or_shipped_or_after_the_limit",
+            "domain::after_sale::tests::customer_gets_no_money_for_what_is_claimed_or_shipped_or_after_the_limit",
         ),
     },
     Bug {
@@ -45,7 +43,7 @@ pub(super) const BUGS: &[Bug] = &[
         before: "self.check_confirmed()?;",
         after: "",
         test: Unit(
-            "layers::domain::after_sale::tests::only_a_confirmed_order_is_claimed_shipped_or_returned",
+            "domain::after_sale::tests::only_a_confirmed_order_is_claimed_shipped_or_returned",
         ),
     },
     Bug {
@@ -54,7 +52,7 @@ pub(super) const BUGS: &[Bug] = &[
         before: " && !report.is_from_carrier()",
         after: "",
         test: Unit(
-            "layers::domain::after_sale::tests::reports_lead_to_the_same_parcels_in_any_order_and_twice",
+            "domain::after_sale::tests::reports_lead_to_the_same_parcels_in_any_order_and_twice",
         ),
     },
     Bug {
@@ -63,7 +61,7 @@ pub(super) const BUGS: &[Bug] = &[
         before: "let before = self.after_sale.returned(sku);",
         after: "let before = 0;",
         test: Unit(
-            "layers::domain::after_sale::tests::returns_agree_with_a_plain_model_of_money_and_units",
+            "domain::after_sale::tests::returns_agree_with_a_plain_model_of_money_and_units",
         ),
     },
     Bug {
@@ -72,7 +70,7 @@ pub(super) const BUGS: &[Bug] = &[
         before: "check_within(lines, &kept)?;",
         after: "",
         test: Unit(
-            "layers::domain::after_sale::tests::returns_agree_with_a_plain_model_of_money_and_units",
+            "domain::after_sale::tests::returns_agree_with_a_plain_model_of_money_and_units",
         ),
     },
     Bug {
@@ -81,7 +79,7 @@ pub(super) const BUGS: &[Bug] = &[
         before: "any(|earlier| earlier.refunds_shipping)",
         after: "any(|_| false)",
         test: Unit(
-            "layers::domain::after_sale::tests::share_has_the_tax_and_discount_of_its_line_and_a_part_of_the_order_s",
+            "domain::after_sale::tests::share_has_the_tax_and_discount_of_its_line_and_a_part_of_the_order_s",
         ),
     },
     Bug {
@@ -89,9 +87,7 @@ pub(super) const BUGS: &[Bug] = &[
         file: "services/order/src/domain/draft.rs",
         before: "minor != total.minor",
         after: "minor > total.minor",
-        test: Unit(
-            "layers::domain::draft::tests::any_other_total_than_the_expected_one_is_refused",
-        ),
+        test: Unit("domain::draft::tests::any_other_total_than_the_expected_one_is_refused"),
     },
     Bug {
         name: "an outcome for an unknown saga is skipped",
@@ -112,29 +108,27 @@ pub(super) const BUGS: &[Bug] = &[
         file: "services/order/src/saga/place.rs",
         before: ".undo(return_stock)",
         after: ".nothing_to_undo()",
-        test: Unit("layers::saga::place::tests::refused_capture_undoes_all_three_steps"),
+        test: Unit("saga::place::tests::refused_capture_undoes_all_three_steps"),
     },
     Bug {
         name: "an open challenge counts as a hold",
         file: "services/order/src/saga/commands.rs",
         before: "Reply::Waiting { reason: CHALLENGE_OPEN.to_owned() }",
         after: "Reply::Done",
-        test: Unit("layers::saga::place::tests::refused_capture_undoes_all_three_steps"),
+        test: Unit("saga::place::tests::refused_capture_undoes_all_three_steps"),
     },
     Bug {
         name: "a charge with an unknown outcome is not undone",
         file: "services/order/src/saga/place.rs",
         before: "charge_payment).undo(undo_payment)",
         after: "charge_payment).nothing_to_undo()",
-        test: Unit(
-            "layers::saga::place::tests::cancel_during_an_unknown_charge_voids_or_refunds_it",
-        ),
+        test: Unit("saga::place::tests::cancel_during_an_unknown_charge_voids_or_refunds_it"),
     },
     Bug {
         name: "a delayed refund counts as done",
         file: "services/order/src/saga/reply.rs",
         before: "Self::Waiting { reason } => Verdict::Info(Notice::Waiting(reason.clone())),",
         after: "Self::Waiting { .. } => Verdict::Succeeded,",
-        test: Unit("layers::saga::place::tests::delayed_refund_keeps_the_saga_waiting"),
+        test: Unit("saga::place::tests::delayed_refund_keeps_the_saga_waiting"),
     },
 ];

@@ -55,8 +55,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a retry only fetches the stored refusal",
         file: "libs/saga/src/operator.rs",
-        before: "replaces_refused_commands && self.was_refused() {",
-        after: "replaces_refused_commands && self.was_refused() && false {",
+        before: "has_sdk_rules() && self.was_refused() {",
+        after: "has_sdk_rules() && self.was_refused() && false {",
         test: Interleavings,
     },
 ];

@@ -82,9 +82,9 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a deployment that rejects a command compensates the saga",
-        file: "libs/saga/src/rule_set.rs",
-        before: "outlasts_rejections: true,",
-        after: "outlasts_rejections: false,",
+        file: "libs/saga/src/apply.rs",
+        before: "&& self.next.definition.has_sdk_rules()",
+        after: "&& false",
         test: It("loan::rejected_command_is_stuck_until_it_is_accepted"),
     },
     Bug {

@@ -51,7 +51,7 @@ fn every_bug_for_the_interleavings_exists() {
 fn test_exists(package: &Path, test: Test) -> bool {
     let (sources, path) = match test {
         // The order service mounts its folders below this module.
-        Test::Unit(path) => (package.join("src"), path.trim_start_matches("layers::")),
+        Test::Unit(path) => (package.join("src"), path),
         Test::It(path) => (package.join("tests/it"), path),
         Test::Interleavings => {
             let source = fs::read_to_string(package.join("tests/it/main.rs"));

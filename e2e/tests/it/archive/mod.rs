@@ -171,9 +171,10 @@ async fn assert_charge_is_rejected(fixture: &Fixture, order: &Order) {
         amount_minor: order.total_minor,
         currency: order.currency.clone(),
         payment_method: VISA.to_owned(),
+        ..Default::default()
     });
     let status = service
-        .payments()
+        .payment_service()
         .charge_payment(request)
         .await
         .unwrap_err();

@@ -4,7 +4,8 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use tercet_operator::{audit, screen::TextStyle};
+use tercet_client::screen::TextStyle;
+use tercet_inspect::audit;
 use tercet_testbed::eventually;
 
 use crate::fixture::{self, Fixture, SOON};

@@ -1,9 +1,9 @@
 //! Invalid requests about parcels, returns and webhooks.
 
 use tercet_contracts::{
-    current::{order::v1 as pb, payment::v1::RefundReturnRequest},
     inventory::v1::{RestockLinesRequest, StockLine},
-    message,
+    order::v1 as pb,
+    payment::v1::RefundReturnRequest,
     saga::v1::Direction::Forward,
 };
 use tercet_grpc_status::Code;
@@ -32,18 +32,20 @@ macro_rules! about_an_order {
 #[expect(clippy::too_many_lines, reason = "a table")]
 pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
     let (id, back) = (|| known.order.order_id.clone(), units_back(&known.order, 1));
-    let parcel = message!(pb::ReportShipmentRequest {
+    let parcel = pb::ReportShipmentRequest {
         order_id: id(),
-        lines: back.lines.clone()
-    });
+        lines: back.lines.clone(),
+        ..Default::default()
+    };
 
     vec![
         about_an_order!(
             "ClaimOrder",
-            message!(pb::ClaimOrderRequest {
+            pb::ClaimOrderRequest {
                 order_id: id(),
-                packer: "ann".into()
-            })
+                packer: "ann".into(),
+                ..Default::default()
+            }
         )
         .none_of("packer", ["a\0", &long(65)], |request, bad| {
             request.packer = bad.into();
@@ -51,10 +53,10 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
         .done(),
         about_an_order!(
             "ReleaseClaim",
-            message!(pb::ReleaseClaimRequest {
+            pb::ReleaseClaimRequest {
                 order_id: id(),
                 packer: "ann".into()
-            })
+            }
         )
         .none_of("packer", ["a\0", &long(65)], |request, bad| {
             request.packer = bad.into();
@@ -86,10 +88,11 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
             .done(),
         about_an_order!(
             "LinkReturn",
-            message!(pb::LinkReturnRequest {
+            pb::LinkReturnRequest {
                 order_id: id(),
-                return_id: UNKNOWN_ID.into()
-            })
+                return_id: UNKNOWN_ID.into(),
+                ..Default::default()
+            }
         )
         .none_of("return_id", ["", "a\0", UNKNOWN_ID], |it, bad| {
             it.return_id = bad.into();
@@ -98,10 +101,10 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
             "replacements",
             [("", 1, 1), (UNKNOWN_ID, -1, 1), (UNKNOWN_ID, 1, 2)],
             |it, (id, minor, times)| {
-                let paid = message!(pb::PaidReplacement {
+                let paid = pb::PaidReplacement {
                     order_id: id.into(),
-                    amount_minor: Some(minor)
-                });
+                    amount_minor: Some(minor),
+                };
                 it.replacements = vec![paid; times];
             },
         )
@@ -147,22 +150,25 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
 }
 
 pub(super) fn replacement_tables(known: &KnownData) -> Vec<MethodTable> {
-    let line = message!(pb::OrderLine {
+    let line = pb::OrderLine {
         sku: SKU.into(),
-        quantity: 1
-    });
-    let valid = message!(pb::PlaceOrderRequest {
+        quantity: 1,
+        ..Default::default()
+    };
+    let valid = pb::PlaceOrderRequest {
         replaces_order_id: known.order.order_id.clone(),
         customer_id: known.order.customer_id.clone(),
         currency: "EUR".into(),
         payment_method: "pm_card_visa".into(),
-        lines: vec![line]
-    });
-    let shipping = message!(pb::Adjustment {
+        lines: vec![line],
+        ..Default::default()
+    };
+    let shipping = pb::Adjustment {
         kind: pb::adjustment::Kind::Shipping.into(),
         name: "Express".into(),
-        amount_minor: 490
-    });
+        amount_minor: 490,
+        ..Default::default()
+    };
     let originals = ["7", "\0", UNKNOWN_ID];
     vec![
         Table::new("tercet.order.v1.OrderService/PlaceOrder", valid)
@@ -180,15 +186,17 @@ pub(super) fn replacement_tables(known: &KnownData) -> Vec<MethodTable> {
 }
 
 pub(super) fn webhook_tables(known: &KnownData) -> Vec<MethodTable> {
-    let resend = message!(pb::ResendDeliveriesRequest {
+    let resend = pb::ResendDeliveriesRequest {
         endpoint: "shop".into(),
         actor: "ann".into(),
-        reason: "mended".into()
-    });
-    let discard = message!(pb::DiscardDeliveriesRequest {
+        reason: "mended".into(),
+        ..Default::default()
+    };
+    let discard = pb::DiscardDeliveriesRequest {
         actor: "ann".into(),
-        reason: "not needed".into()
-    });
+        reason: "not needed".into(),
+        ..Default::default()
+    };
     vec![
         Table::new(
             "tercet.order.v1.WebhookService/ListFailedDeliveries",
@@ -218,13 +226,13 @@ pub(super) fn webhook_tables(known: &KnownData) -> Vec<MethodTable> {
 
 /// The valid ones name no row: the audit would report a return that the order lacks.
 pub(super) fn command_tables(known: &KnownData) -> Vec<MethodTable> {
-    let refund = message!(RefundReturnRequest {
+    let refund = RefundReturnRequest {
         context: Some(context(Uuid::now_v7(), "refund-return", Forward)),
         payment_id: UNKNOWN_ID.into(),
         order_id: UNKNOWN_ID.into(),
         amount_minor: 1,
-        currency: "EUR".into()
-    });
+        currency: "EUR".into(),
+    };
     let restock = RestockLinesRequest {
         context: Some(context(Uuid::now_v7(), "restock-lines", Forward)),
         reservation_id: UNKNOWN_ID.into(),

@@ -3,14 +3,11 @@
 use std::time::Duration;
 
 use tercet_contracts::{
-    current::{
-        order::v1::{CheckChallengeRequest, GetChallengeRequest},
-        payment::v1::{
-            CapturePaymentRequest, GetEndedWaitsRequest, GetPaymentChallengeRequest,
-            HoldPaymentRequest, WaitingCommand,
-        },
+    order::v1::{CheckChallengeRequest, GetChallengeRequest},
+    payment::v1::{
+        CapturePaymentRequest, GetEndedWaitsRequest, GetPaymentChallengeRequest,
+        HoldPaymentRequest, WaitingCommand,
     },
-    message,
     saga::v1::Direction::Forward,
 };
 use tercet_grpc_status::Code;
@@ -27,10 +24,10 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
         || known.order.order_id.clone(),
         || known.order.payment_id.clone(),
     );
-    let capture = message!(CapturePaymentRequest {
+    let capture = CapturePaymentRequest {
         context: Some(context(Uuid::now_v7(), "capture-payment", Forward)),
-        payment_id: payment_id()
-    });
+        payment_id: payment_id(),
+    };
     vec![
         hold_payment(),
         get_ended_waits(payment_id()),
@@ -46,17 +43,17 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
             .done(),
         Table::new(
             "tercet.payment.v1.PaymentService/GetPaymentChallenge",
-            message!(GetPaymentChallengeRequest {
-                payment_id: payment_id()
-            }),
+            GetPaymentChallengeRequest {
+                payment_id: payment_id(),
+            },
         )
         .none_of("payment_id", NOT_IDS, |it, bad| it.payment_id = bad.into())
         .done(),
         Table::new(
             "tercet.order.v1.OrderService/GetChallenge",
-            message!(GetChallengeRequest {
-                order_id: order_id()
-            }),
+            GetChallengeRequest {
+                order_id: order_id(),
+            },
         )
         .none_of("order_id", NOT_IDS, |it, bad| it.order_id = bad.into())
         .refused(
@@ -68,9 +65,10 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
         .done(),
         Table::new(
             "tercet.order.v1.OrderService/CheckChallenge",
-            message!(CheckChallengeRequest {
-                order_id: order_id()
-            }),
+            CheckChallengeRequest {
+                order_id: order_id(),
+                ..Default::default()
+            },
         )
         .none_of("order_id", NOT_IDS, |it, bad| it.order_id = bad.into())
         .done(),
@@ -78,15 +76,16 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
 }
 
 fn hold_payment() -> MethodTable {
-    let valid = message!(HoldPaymentRequest {
+    let valid = HoldPaymentRequest {
         context: Some(context(Uuid::now_v7(), "hold-payment", Forward)),
         payment_id: Uuid::now_v7().to_string(),
         order_id: Uuid::now_v7().to_string(),
         amount_minor: 1,
         currency: "EUR".to_owned(),
         payment_method: "pm_card_visa".to_owned(),
-        challenge_ttl: Some(Duration::from_mins(1).into())
-    });
+        challenge_ttl: Some(Duration::from_mins(1).into()),
+        ..Default::default()
+    };
     let urls = [
         "/paid",
         "shop.example",
@@ -109,12 +108,12 @@ fn hold_payment() -> MethodTable {
 
 fn get_ended_waits(payment_id: String) -> MethodTable {
     let context = context(Uuid::now_v7(), "hold-payment", Forward);
-    let commands = vec![message!(WaitingCommand {
+    let commands = vec![WaitingCommand {
         saga_id: context.saga_id,
         command_id: context.command_id,
-        payment_id
-    })];
-    let valid = message!(GetEndedWaitsRequest { commands });
+        payment_id,
+    }];
+    let valid = GetEndedWaitsRequest { commands };
     Table::new("tercet.payment.v1.PaymentService/GetEndedWaits", valid)
         .none_of("commands", [0, 501], |it, count| {
             it.commands = vec![it.commands[0].clone(); count];

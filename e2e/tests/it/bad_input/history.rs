@@ -1,10 +1,9 @@
 //! Invalid requests to `OrderHistoryService` and `OrderReportService`.
 
 use tercet_contracts::{
-    current::order::v1::SearchOrdersRequest,
-    message,
     order::v1::{
-        GetOrderHistoryRequest, ListActivityRequest, RebuildOrderHistoryRequest, order::State,
+        GetOrderHistoryRequest, ListActivityRequest, RebuildOrderHistoryRequest,
+        SearchOrdersRequest, order::State,
     },
     wkt::Timestamp,
 };
@@ -23,9 +22,10 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
         actor: "ann".to_owned(),
         reason: "a gap".to_owned(),
     };
-    let search = message!(SearchOrdersRequest {
+    let search = SearchOrdersRequest {
         state: State::Confirmed.into(),
-    });
+        ..Default::default()
+    };
     vec![
         Table::new("tercet.order.v1.OrderReportService/GetLastHour", ()).done(),
         Table::new("tercet.order.v1.OrderReportService/SearchOrders", search)

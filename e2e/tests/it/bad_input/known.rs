@@ -121,26 +121,30 @@ impl Pages {
                 customer_id: customer.to_owned(),
                 ..ListOrdersRequest::default()
             });
-            let page = office.orders().list_orders(request).await.unwrap();
+            let page = office.order_service().list_orders(request).await.unwrap();
             second(page.into_inner().next_page_token)
         };
         let products = office.request(ListProductsRequest {
             page_size: 1,
             ..ListProductsRequest::default()
         });
-        let products = office.orders().list_products(products).await.unwrap();
+        let products = office
+            .order_service()
+            .list_products(products)
+            .await
+            .unwrap();
         let sagas = office.request(ListSagasRequest {
             page_size: 1,
             ..ListSagasRequest::default()
         });
-        let sagas = office.sagas().list_sagas(sagas).await.unwrap();
+        let sagas = office.saga_admin_service().list_sagas(sagas).await.unwrap();
         let payment_service = fixture.stack.remote(Part::Payment).unwrap();
         let payments = payment_service.request(ListPaymentsRequest {
             page_size: 1,
             ..ListPaymentsRequest::default()
         });
         let payments = payment_service
-            .payments()
+            .payment_service()
             .list_payments(payments)
             .await
             .unwrap();

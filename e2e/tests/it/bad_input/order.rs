@@ -43,6 +43,7 @@ fn place_order(known: &KnownData) -> MethodTable {
         payment_method: "pm_card_visa".to_owned(),
         lines: vec![line(SKU, 1)],
         validate_only: false,
+        ..Default::default()
     };
     let names = ["", " ", "ada\0", "ada\n", "\u{7f}", &long(129)];
     let cards = ["", "4242 4242 4242 4242", "pm\0", "pm_é", &long(129)];
@@ -130,6 +131,7 @@ fn cancel_order(known: &KnownData) -> MethodTable {
 fn get_order(known: &KnownData) -> MethodTable {
     let valid = GetOrderRequest {
         order_id: known.order.order_id.clone(),
+        ..Default::default()
     };
     Table::new("tercet.order.v1.OrderService/GetOrder", valid)
         .none_of("order_id", NOT_IDS, |it, bad| it.order_id = bad.into())
@@ -177,6 +179,7 @@ fn list_orders(known: &KnownData) -> MethodTable {
                 page_size: -1,
                 page_token: "?".to_owned(),
                 customer_id: "\0".to_owned(),
+                ..Default::default()
             };
         },
     )

@@ -46,6 +46,7 @@ fn charge_payment(known: &KnownData) -> MethodTable {
         amount_minor: 1,
         currency: "EUR".to_owned(),
         payment_method: "pm_card_visa".to_owned(),
+        ..Default::default()
     };
     let cards = [
         "",

@@ -2,13 +2,10 @@
 
 use prost::Message;
 use serde_json::json;
-use tercet_contracts::{
-    current::saga::v1::{
-        CloseSagaRequest, GetSagaRequest, ListSagasRequest, RetrySagaRequest, SagaFilter,
-        SearchSagasRequest, SkipStepRequest, TurnBackSagaRequest, Wish,
-        close_saga_request::{End, OrderEnd},
-    },
-    message,
+use tercet_contracts::saga::v1::{
+    CloseSagaRequest, GetSagaRequest, ListSagasRequest, RetrySagaRequest, SagaFilter,
+    SearchSagasRequest, SkipStepRequest, TurnBackSagaRequest, Wish,
+    close_saga_request::{End, OrderEnd},
 };
 use tercet_grpc_status::Code;
 
@@ -58,14 +55,14 @@ fn list_sagas(known: &KnownData) -> MethodTable {
         "all fields together",
         ["status", "page_size", "page_token", "stuck_reason", "step"],
         |it| {
-            *it = message!(ListSagasRequest {
+            *it = ListSagasRequest {
                 page_size: -1,
                 page_token: "?".to_owned(),
                 status: 99,
                 stuck_only: true,
                 stuck_reason: "\0".to_owned(),
                 step: "\0".to_owned(),
-            });
+            };
         },
     )
     .done()
@@ -116,9 +113,9 @@ fn search_sagas(known: &KnownData) -> MethodTable {
 }
 
 fn get_saga(known: &KnownData) -> MethodTable {
-    let valid = message!(GetSagaRequest {
+    let valid = GetSagaRequest {
         saga_id: known.order.saga_id.clone(),
-    });
+    };
     Table::new("tercet.saga.v1.SagaAdminService/GetSaga", valid)
         .none_of("saga_id", NOT_IDS, |it, bad| it.saga_id = bad.into())
         .refused(
@@ -133,29 +130,29 @@ fn get_saga(known: &KnownData) -> MethodTable {
 }
 
 fn retry_saga(known: &KnownData) -> MethodTable {
-    let valid = message!(RetrySagaRequest {
+    let valid = RetrySagaRequest {
         saga_id: known.order.saga_id.clone(),
         wish: Some(a_wish()),
-    });
+    };
     let table = Table::new("tercet.saga.v1.SagaAdminService/RetrySaga", valid);
     intervention(table, |it| (&mut it.saga_id, &mut it.wish)).done()
 }
 
 fn turn_back_saga(known: &KnownData) -> MethodTable {
-    let valid = message!(TurnBackSagaRequest {
+    let valid = TurnBackSagaRequest {
         saga_id: known.order.saga_id.clone(),
         wish: Some(a_wish()),
-    });
+    };
     let table = Table::new("tercet.saga.v1.SagaAdminService/TurnBackSaga", valid);
     intervention(table, |it| (&mut it.saga_id, &mut it.wish)).done()
 }
 
 /// No step of an order is skipped, whatever the version.
 fn skip_step(known: &KnownData) -> MethodTable {
-    let valid = message!(SkipStepRequest {
+    let valid = SkipStepRequest {
         saga_id: known.order.saga_id.clone(),
         wish: Some(a_wish()),
-    });
+    };
     let table = Table::new("tercet.saga.v1.SagaAdminService/SkipStep", valid);
     invalid_wishes(table, |it| (&mut it.saga_id, &mut it.wish))
         .refused(
@@ -168,11 +165,12 @@ fn skip_step(known: &KnownData) -> MethodTable {
 }
 
 fn close_saga(known: &KnownData) -> MethodTable {
-    let valid = message!(CloseSagaRequest {
+    let valid = CloseSagaRequest {
         saga_id: known.order.saga_id.clone(),
         wish: Some(a_wish()),
         order_end: OrderEnd::Cancelled.into(),
-    });
+        ..Default::default()
+    };
     let table = Table::new("tercet.saga.v1.SagaAdminService/CloseSaga", valid);
     intervention(table, |it| (&mut it.saga_id, &mut it.wish))
         .none_of("order_end", [0, -1, 3], |it, bad| it.order_end = bad)

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, fs};
 
 use serde_yaml_ng::Value;
-use tercet_operator::service::Service;
+use tercet_client::service::Service;
 
 use crate::{
     fixture::{self, Fixture},

@@ -3,7 +3,7 @@
 use std::fs;
 
 use serde_yaml_ng::Value;
-use tercet_operator::service::Service;
+use tercet_client::service::Service;
 use tercet_testbed::eventually;
 
 use super::file::{services, stage_of};

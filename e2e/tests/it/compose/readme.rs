@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, fs};
 
 use serde_json::Value;
-use tercet_operator::service::Service;
+use tercet_client::service::Service;
 use tercet_testbed::eventually;
 
 use crate::{

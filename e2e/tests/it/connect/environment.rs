@@ -6,7 +6,7 @@ use rdkafka::{
     client::DefaultClientContext,
 };
 use tercet_harness::stack::Part;
-use tercet_operator::topics;
+use tercet_inspect::topics;
 use tercet_testbed::{eventually, local::free_port};
 use tokio::{
     io::{AsyncBufReadExt as _, BufReader},

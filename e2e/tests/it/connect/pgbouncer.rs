@@ -4,9 +4,9 @@ use std::{fs, path::Path};
 
 use futures::future::{join_all, try_join_all};
 use sqlx::{Connection as _, PgConnection};
+use tercet_client::call;
 use tercet_contracts::{admin::v1::FindIdRequest, order::v1::order::State};
 use tercet_harness::stack::{Part, StackOptions};
-use tercet_operator::call;
 use tercet_order_model::Service;
 use tercet_testbed::{
     eventually,

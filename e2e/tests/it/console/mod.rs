@@ -9,7 +9,6 @@ mod own_saga;
 mod pages;
 mod playground;
 mod proxy;
-mod released_admin;
 mod search;
 mod staff;
 

@@ -3,7 +3,8 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use tercet_sdk::{
-    Call, Command, Config, Reply, Result, Running, Saga, Service, Sql, Step, Uuid, Value, json,
+    Call, Config, Result, Running, Saga, Service, Step, Uuid, Value, json,
+    untyped::{Command, Reply, Sql},
 };
 use tercet_testbed::{kafka, postgres::TestDatabase};
 

@@ -10,7 +10,6 @@ use super::{
     Console, browser, http,
     onboarding::{PIVOT, Services},
     pages::HOSTILE,
-    released_admin,
 };
 use crate::fixture::{self, SOON};
 
@@ -185,7 +184,6 @@ fn own_saga_has_pictures_results_and_the_possible_actions() {
         lists_by_subject_kind_and_version(&console, &scene).await;
         finds_every_id(&console, &scene).await;
         offers_only_possible_actions(&console, &scene).await;
-        works_with_released_orchestrator(&scene).await;
         skips_and_closes(&console, &scene).await;
         skips_an_undo(&console, &scene).await;
         scene.services.stop().await;
@@ -331,29 +329,6 @@ async fn offers_only_possible_actions(console: &Console, scene: &Scene) {
     at_pivot
         .has(&["has reached its pivot"])
         .lacks(&["Compensate…", "Skip the step…"]);
-}
-
-async fn works_with_released_orchestrator(scene: &Scene) {
-    let (url, _server) = released_admin::serve(scene.services.staff.url()).await;
-    let console = scene.console("released", url).await;
-    let page = console.page("/sagas").await;
-    page.has(&[&scene.waiting.to_string()])
-        .lacks(&["by kind and version"]);
-    let of_subject = format!("/sagas?subject={}", scene.waiting);
-    let page = console.answer(&of_subject, StatusCode::BAD_GATEWAY).await;
-    page.has(&["cannot select sagas by subject"]);
-
-    let page = console.saga(scene.stuck[0]).await;
-    page.has(&[
-        "is STUCK at send-mail",
-        "send-mail: stuck.",
-        "Close as done…",
-    ]);
-    page.lacks(&["Skip the step…", "<h2>Data", "Show all its sagas"]);
-    console.act("compensate-saga", scene.waiting, "").await;
-    scene.logged(scene.waiting, "COMPENSATED", "").await;
-    let page = console.saga(scene.waiting).await;
-    page.has(&["create-contact: done; its undo: done. approve: unknown; its undo: done."]);
 }
 
 async fn skips_and_closes(console: &Console, scene: &Scene) {

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use clap::Parser as _;
 use serde_json::{Value, json};
+use tercet_client::settings::Arguments;
 use tercet_contracts::order::v1::Order;
 use tercet_harness::stack::Part;
-use tercet_operator::{commands::Command, settings::Arguments};
+use tercet_operator::commands::Command;
 use tercet_testbed::eventually;
 
 use super::{Console, browser, counts, for_an_outage, stuck_orders};

@@ -363,7 +363,7 @@ async fn reopen(system: &System) -> Vec<String> {
         });
         system
             .payment_service
-            .payments()
+            .payment_service()
             .doubt_payment(request)
             .await
             .ok()

@@ -4,11 +4,7 @@ use std::fmt;
 
 use reqwest::{RequestBuilder, StatusCode};
 use serde_json::{Value, json};
-use tercet_contracts::{
-    current::order::v1::{self as pb, shipment::State},
-    message,
-    order::v1::Order,
-};
+use tercet_contracts::order::v1::{self as pb, Order, shipment::State};
 use tercet_testbed::{eventually, retry_transient};
 use tonic::{Response, Status};
 use uuid::Uuid;
@@ -135,18 +131,20 @@ struct Call<'a> {
 
 impl Call<'_> {
     fn claim(&self) -> pb::ClaimOrderRequest {
-        message!(pb::ClaimOrderRequest {
+        pb::ClaimOrderRequest {
             order_id: self.order.order_id.clone(),
-            accept_withdrawn: self.choices.contains(&Choice::AcceptWithdrawn)
-        })
+            accept_withdrawn: self.choices.contains(&Choice::AcceptWithdrawn),
+            ..Default::default()
+        }
     }
 
     fn report(&self) -> pb::ReportShipmentRequest {
-        let mut request = message!(pb::ReportShipmentRequest {
+        let mut request = pb::ReportShipmentRequest {
             order_id: self.order.order_id.clone(),
             lines: self.units(),
-            extra: self.choices.contains(&Choice::Extra)
-        });
+            extra: self.choices.contains(&Choice::Extra),
+            ..Default::default()
+        };
         for choice in self.choices {
             match *choice {
                 Choice::Tracking(number) => number.clone_into(&mut request.tracking_number),
@@ -166,33 +164,34 @@ impl Call<'_> {
             Choice::Amount(minor) => Some(minor),
             _ => None,
         });
-        message!(pb::ReturnLinesRequest {
+        pb::ReturnLinesRequest {
             order_id: self.order.order_id.clone(),
             lines: self.units(),
-            amount_minor
-        })
+            amount_minor,
+            ..Default::default()
+        }
     }
 
     fn replacement(&self) -> pb::PlaceOrderRequest {
-        let lines = self.units().into_iter().map(|units| {
-            message!(pb::OrderLine {
-                sku: units.sku,
-                quantity: units.quantity
-            })
+        let lines = self.units().into_iter().map(|units| pb::OrderLine {
+            sku: units.sku,
+            quantity: units.quantity,
+            ..Default::default()
         });
-        message!(pb::PlaceOrderRequest {
+        pb::PlaceOrderRequest {
             replaces_order_id: self.order.order_id.clone(),
             currency: self.order.currency.clone(),
-            lines: lines.collect()
-        })
+            lines: lines.collect(),
+            ..Default::default()
+        }
     }
 
     fn units(&self) -> Vec<pb::Units> {
         let units = self.choices.iter().filter_map(|choice| match *choice {
-            Choice::Units(quantity) => Some(message!(pb::Units {
+            Choice::Units(quantity) => Some(pb::Units {
                 sku: self.order.lines[0].sku.clone(),
-                quantity
-            })),
+                quantity,
+            }),
             _ => None,
         });
         units.collect()
@@ -295,8 +294,11 @@ impl Staff<'_> {
     pub(super) async fn reads_in_the_list(&self, expected: (&str, &str)) {
         let remote = self.fixture.api.order_service();
         let list = async || {
-            let request = remote.request(message!(pb::ListWaitingOrdersRequest { page_size: 50 }));
-            remote.current_orders().list_waiting_orders(request).await
+            let request = remote.request(pb::ListWaitingOrdersRequest {
+                page_size: 50,
+                ..Default::default()
+            });
+            remote.order_service().list_waiting_orders(request).await
         };
         let shown = match self.interface {
             Interface::Grpc => answer(list).await.map(|page| format!("{page:?}")),
@@ -328,7 +330,7 @@ impl Staff<'_> {
     async fn call_by_grpc(&self, call: &Call<'_>) -> Result<(), String> {
         let remote = self.fixture.api.order_service();
         let send = async || -> Result<Response<()>, Status> {
-            let mut orders = remote.current_orders();
+            let mut orders = remote.order_service();
             Ok(match call.verb {
                 Verb::Claim => {
                     let request = remote.request(call.claim());

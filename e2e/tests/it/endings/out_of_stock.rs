@@ -47,7 +47,7 @@ fn order_without_enough_stock_reserves_and_charges_nothing() {
 
         // The payment service received no command.
         assert_eq!(story.payment, None);
-        assert_eq!(story.account, tercet_operator::records::Account::default());
+        assert_eq!(story.account, tercet_inspect::records::Account::default());
 
         // All lines or none.
         assert_eq!(story.reservation_state(), "REFUSED");

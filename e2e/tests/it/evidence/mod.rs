@@ -14,7 +14,7 @@ use sqlx::{PgPool, Row as _};
 use tercet_client::service::PerService;
 use tercet_contracts::order::v1;
 use tercet_inspect::models::model;
-use tercet_operator::{
+use tercet_inspect::{
     audit::Evidence,
     records::{Account, Order, Payment, Reservation, Saga, Stock},
 };

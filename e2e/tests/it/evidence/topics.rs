@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
-use tercet_operator::{audit::TopicSource, topics};
+use tercet_inspect::{audit::TopicSource, topics};
 use tercet_testbed::kafka::{self, Record};
 use uuid::Uuid;
 

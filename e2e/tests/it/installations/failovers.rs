@@ -42,6 +42,11 @@ async fn select(server: &LocalPostgres, sql: &str) -> String {
     select.fetch_one(&mut connection).await.unwrap()
 }
 
+#[expect(clippy::disallowed_methods, reason = "the servers run on this machine")]
+fn now() -> OffsetDateTime {
+    OffsetDateTime::now_utc()
+}
+
 fn producer() -> FutureProducer {
     let mut config = ClientConfig::new();
     config.set("bootstrap.servers", kafka::brokers());
@@ -149,7 +154,7 @@ impl Moving {
     async fn publish_as_a_copy(&self, age: Duration) {
         let topic = Service::Inventory.topic(self.shop.fixture.stack.topic_prefix());
         let mut headers = kafka::read_all(&topic).await.remove(0).headers;
-        let time = OffsetDateTime::now_utc() - age;
+        let time = now() - age;
         headers.insert("ce_time".into(), time.format(&Rfc3339).unwrap());
         headers.insert("ce_subject".into(), Uuid::now_v7().to_string());
         publish(&producer(), &topic, headers, time).await;
@@ -313,7 +318,7 @@ fn only_a_recent_event_of_a_copy_marks_the_original() {
 async fn records_around_the_change_are_read_in_a_long_topic() {
     let topic = kafka::unique("around");
     kafka::create_topic(&topic, 1).await;
-    let began = OffsetDateTime::now_utc() - Duration::hours(1);
+    let began = now() - Duration::hours(1);
     let producer = producer();
     let sent = (0..500).map(|second| {
         let headers = BTreeMap::from([("second".to_owned(), second.to_string())]);
@@ -333,7 +338,7 @@ async fn records_around_the_change_are_read_in_a_long_topic() {
     let seconds = records
         .iter()
         .map(|headers| headers["second"].parse::<i64>().unwrap());
-    assert_eq!(seconds.collect::<Vec<_>>(), Vec::from_iter(150..350));
+    assert_eq!(seconds.collect::<Vec<_>>(), (150..350).collect::<Vec<_>>());
     kafka::delete_topic(&topic).await;
 }
 

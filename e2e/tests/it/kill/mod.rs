@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 use tercet_harness::stack::{Part, Timings};
-use tercet_operator::records::ProcessorRecords;
+use tercet_inspect::records::ProcessorRecords;
 use tokio::time::sleep;
 
 use crate::fixture::{self, Fixture, long_timings, print_line};

@@ -1,6 +1,6 @@
 //! Parcels and returns, and the run's own count of the stock.
 
-use tercet_contracts::{current::order::v1::shipment::State, order::v1::Order};
+use tercet_contracts::order::v1::{Order, shipment::State};
 
 use super::customers::{Ending, Kind, PLENTY, PRODUCTS};
 use crate::fixture::{PRICE_MINOR, System, after_sale::units_back};

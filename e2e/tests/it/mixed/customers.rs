@@ -304,7 +304,7 @@ impl<'a> Customers<'a> {
         let order_service = self.0.api.order_service();
         let watching = async {
             let answer = order_service
-                .orders()
+                .order_service()
                 .watch_order(WatchOrderRequest { order_id })
                 .await;
             let mut changes = answer.unwrap().into_inner();

@@ -13,8 +13,9 @@ use std::{
 };
 
 use futures::{StreamExt as _, stream};
+use tercet_client::screen::TextStyle;
 use tercet_harness::stack::{Part, Stack, StackOptions, Timings};
-use tercet_operator::{audit, screen::TextStyle};
+use tercet_inspect::audit;
 use tercet_testbed::{eventually, short_or_long};
 use tokio::sync::watch;
 

@@ -8,8 +8,8 @@ use std::{
 };
 
 use serde_json::Value;
+use tercet_client::service::Service;
 use tercet_harness::stack::Part;
-use tercet_operator::service::Service;
 use tercet_testbed::{
     eventually,
     local::{built, free_port},

@@ -1,8 +1,8 @@
 //! The dashboard, the alerts and the list of metrics against what a running system exports.
 
 use serde_json::Value;
+use tercet_client::service::Service;
 use tercet_harness::stack::Part;
-use tercet_operator::service::Service;
 
 use super::{alerts, logs::fail_two_calls, prometheus::Prometheus, read};
 use crate::fixture::{self, Fixture, canaries, receiver::Receiver};

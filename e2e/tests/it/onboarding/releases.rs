@@ -3,8 +3,11 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tercet_sdk::{Action, Call, Command, Config, Deployment, Local, Outcome, Outside, Reply};
-use tercet_sdk::{Result, Running, Saga, Service, Sql, Step, json};
+use tercet_sdk::{
+    Action, Call, Config, Deployment, Local, Outcome, Outside,
+    untyped::{Command, Reply},
+};
+use tercet_sdk::{Result, Running, Saga, Service, Step, json, untyped::Sql};
 use tercet_testbed::postgres::TestDatabase;
 
 use super::{

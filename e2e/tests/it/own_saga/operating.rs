@@ -1,18 +1,11 @@
 //! An operator's commands on sagas that fail, with `TERCET_SAGAS_URL` alone.
 
 use serde_json::{Value, json};
-use tercet_contracts::saga::v1::saga_admin_service_server::SagaAdminServiceServer;
-use tercet_saga::EndState;
 use tercet_sdk::{
-    Call, Command, Config, Reply, Result, Running, Saga, Service, Sql, Step, Uuid,
-    admin::{Intervene, Operation, SagaAdmin, Wish},
+    Call, Config, Result, Running, Saga, Service, Step, Uuid,
+    untyped::{Command, Reply, Sql},
 };
 use tercet_testbed::{eventually, kafka, postgres::TestDatabase};
-use tokio::sync::mpsc;
-use tonic::{
-    Status,
-    transport::{Server, server::TcpIncoming},
-};
 
 use crate::fixture::{self, SOON, print_line, program};
 
@@ -309,66 +302,4 @@ async fn error_is_shown(company: &Company, shell: &Shell) {
     shell
         .says(&show, 0, &["account UNDONE", "contract NOT_RUN"])
         .await;
-}
-
-/// Passes on what it is asked to do.
-struct Recorder(mpsc::Sender<Wish>);
-
-impl Intervene for Recorder {
-    async fn fulfil(&self, wish: Wish) -> std::result::Result<(), Status> {
-        self.0.send(wish).await.unwrap();
-        Ok(())
-    }
-}
-
-/// With the released types, the server drops the fields and lacks the RPCs that were added since.
-#[test]
-fn older_orchestrator_is_served_and_never_ignores_a_filter() {
-    fixture::run(async {
-        let company = Company::start().await;
-        let subject = company.stuck_at_mail().await;
-        let (wishes, mut asked) = mpsc::channel(1);
-        let admin = SagaAdmin::new(company.staff.db().clone(), Recorder(wishes));
-        let incoming = TcpIncoming::bind(([127, 0, 0, 1], 0).into()).unwrap();
-        let shell = Shell(format!("http://{}", incoming.local_addr().unwrap()));
-        let server =
-            Server::builder().serve_with_incoming(SagaAdminServiceServer::new(admin), incoming);
-        let commands = async {
-            shell
-                .says("saga list --kind hire", 0, &[&subject.to_string()])
-                .await;
-            shell
-                .says(
-                    &format!("why {subject}"),
-                    0,
-                    &["STUCK at mail because of NO_MAILBOX"],
-                )
-                .await;
-            for line in [
-                format!("saga list --subject {}", Uuid::now_v7()),
-                "saga list --definition-version 2".to_owned(),
-                "saga versions".to_owned(),
-                format!("saga skip {subject} --reason phoned"),
-            ] {
-                shell.says(&line, 1, &["older release"]).await;
-            }
-            for (end, state) in [
-                ("--as done", EndState::Done),
-                ("--order cancelled", EndState::Undone),
-            ] {
-                shell
-                    .json(&format!("saga close {subject} {end} --reason left"))
-                    .await;
-                assert_eq!(
-                    asked.recv().await.unwrap().operation,
-                    Operation::Close(state)
-                );
-            }
-        };
-        tokio::select! {
-            ended = server => panic!("{ended:?}"),
-            () = commands => {}
-        }
-        company.stop().await;
-    });
 }

@@ -1,7 +1,7 @@
 //! A participant of the SDK.
 
 use sqlx::PgPool;
-use tercet_sdk::{Call, Config, Reply, Result, Service};
+use tercet_sdk::{Call, Config, Result, Service, untyped::Reply};
 use tercet_testbed::{kafka, postgres::TestDatabase};
 
 use super::{

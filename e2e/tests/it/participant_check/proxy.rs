@@ -8,7 +8,7 @@ use std::{
 use tercet_client::remote::Remote;
 use tercet_contracts::{
     command::STALE_EPOCH,
-    current::payment::v1::{
+    payment::v1::{
         self as payment,
         payment_service_server::{PaymentService, PaymentServiceServer},
     },
@@ -123,7 +123,7 @@ macro_rules! forward {
     };
 }
 
-forward!(PaymentService by current_payments {
+forward!(PaymentService by payment_service {
     charge_payment(payment::ChargePaymentRequest, payment_id, order_id) -> payment::ChargePaymentResponse;
     hold_payment(payment::HoldPaymentRequest, payment_id, order_id) -> payment::HoldPaymentResponse;
     capture_payment(payment::CapturePaymentRequest, payment_id) -> payment::CapturePaymentResponse;

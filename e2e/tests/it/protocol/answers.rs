@@ -124,8 +124,9 @@ impl<'a> Saga<'a> {
             amount_minor: 1_000,
             currency: "EUR".to_owned(),
             payment_method: "pm_sim_confirm_held".to_owned(),
+            ..Default::default()
         });
-        let response = service.payments().charge_payment(request).await?;
+        let response = service.payment_service().charge_payment(request).await?;
         Ok(response.into_inner().ack.unwrap())
     }
 
@@ -138,7 +139,7 @@ impl<'a> Saga<'a> {
             amount_minor: 1_000,
             currency: "EUR".to_owned(),
         });
-        let response = service.payments().refund_payment(request).await?;
+        let response = service.payment_service().refund_payment(request).await?;
         Ok(response.into_inner().ack.unwrap())
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
-use tercet_operator::topics;
+use tercet_inspect::topics;
 use tercet_testbed::kafka::{self, Record};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use uuid::Uuid;

@@ -29,7 +29,7 @@ use scene::{
 fn lost_orders_are_refunded_and_their_stock_is_freed() {
     fixture::run(async {
         let mut fixture = Fixture::start("recover-order", |options| options).await;
-        let scene = Scene::lose(&mut fixture, &[Service::Order]).await;
+        let scene = Box::pin(Scene::lose(&mut fixture, &[Service::Order])).await;
         let (exit, audit) = run(&fixture, "audit --settle 0").await;
         assert_eq!(exit, 1);
         let findings = audit["verdicts"].as_array().unwrap().iter();
@@ -97,7 +97,7 @@ async fn interrupt_a_run(fixture: &Fixture) {
 fn lost_payments_are_recorded_again_without_a_second_charge() {
     fixture::run(async {
         let mut fixture = Fixture::start("recover-payment", |options| options).await;
-        let scene = Scene::lose(&mut fixture, &[Service::Payment]).await;
+        let scene = Box::pin(Scene::lose(&mut fixture, &[Service::Payment])).await;
         let voided = format!(
             "SELECT count(*) FROM payments WHERE status = 'VOIDED' AND payment_id = '{}'",
             scene.unanswered.payment_id
@@ -124,7 +124,7 @@ fn lost_payments_are_recorded_again_without_a_second_charge() {
 fn lost_reservations_take_their_stock_again() {
     fixture::run(async {
         let mut fixture = Fixture::start("recover-inventory", |options| options).await;
-        let scene = Scene::lose(&mut fixture, &[Service::Inventory]).await;
+        let scene = Box::pin(Scene::lose(&mut fixture, &[Service::Inventory])).await;
 
         // As if a delivery had been lost too: no stock is free.
         let free = format!("SELECT sum(on_hand - reserved)::bigint FROM stock WHERE sku = '{SKU}'");
@@ -152,7 +152,7 @@ fn lost_reservations_take_their_stock_again() {
 fn all_databases_are_recovered_together() {
     fixture::run(async {
         let mut fixture = Fixture::start("recover-all", |options| options).await;
-        let scene = Scene::lose(&mut fixture, &Service::ALL).await;
+        let scene = Box::pin(Scene::lose(&mut fixture, &Service::ALL)).await;
         // The refund's idempotency key belongs to a refund whose row is lost.
         let again = &scene.old_cancelled.order_id;
         cancel_as_operator(&fixture, &scene.old_cancelled).await;

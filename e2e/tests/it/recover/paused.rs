@@ -1,6 +1,6 @@
 //! What a backup has left open moves only by the plan, and an open case stops only its own order.
 
-use tercet_contracts::{current::order::v1::order::State, order::v1::Order};
+use tercet_contracts::order::v1::{Order, order::State};
 use tercet_harness::stack::Part;
 use tercet_order_model::Service;
 use tercet_testbed::{eventually, local::free_port};

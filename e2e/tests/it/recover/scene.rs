@@ -324,7 +324,7 @@ pub(super) async fn cancel_as_operator(fixture: &Fixture, order: &Order) {
             "again",
         )
     };
-    answer(async || to.orders().cancel_order(request()).await)
+    answer(async || to.order_service().cancel_order(request()).await)
         .await
         .unwrap();
 }

@@ -37,7 +37,7 @@ fn new_orders_wait_until_the_lost_stock_is_taken_again() {
             } else {
                 restore_without_a_trace(&mut fixture).await;
                 let (exit, text) = fixture
-                    .tercet("recover --hold inventory", &[("USER", "ann")])
+                    .tercet("recover --mark inventory", &[("USER", "ann")])
                     .await;
                 assert_eq!(exit, 0, "{text}");
                 fixture.stack.restart(Part::Inventory).await.unwrap();

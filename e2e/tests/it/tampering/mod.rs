@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 
 use futures::{StreamExt as _, stream};
 use serde_json::Value;
-use tercet_operator::audit::invariants;
+use tercet_inspect::audit::invariants;
 use tercet_order_model::Service;
 use tokio::process::Command;
 

@@ -7,7 +7,7 @@ use rdkafka::{
 };
 use serde_json::Value;
 use tercet_harness::stack::Part;
-use tercet_operator::topics;
+use tercet_inspect::topics;
 use uuid::Uuid;
 
 use super::scene::Scene;

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use tercet_contracts::order::v1::{Order, order::State};
 use tercet_harness::stack::{Part, StackOptions, Timings};
-use tercet_order_model::saga::place_order::CHARGE_PAYMENT;
+use tercet_order_model::saga::steps::CHARGE_PAYMENT;
 use tercet_testbed::{eventually, kafka, local::LocalJaeger};
 use tokio::{
     process::Command,

@@ -23,7 +23,7 @@ fn every_event_of_an_order_has_the_tracestate_of_its_caller() {
         ] {
             request.metadata_mut().insert(name, value.parse().unwrap());
         }
-        let placed = service.orders().place_order(request).await.unwrap();
+        let placed = service.order_service().place_order(request).await.unwrap();
         let order_id = placed.into_inner().order.unwrap().order_id;
         fixture.api.ended(&order_id).await;
         fixture.published().await;

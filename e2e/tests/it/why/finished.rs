@@ -2,7 +2,7 @@
 
 use tercet_contracts::order::v1::Order;
 use tercet_harness::stack::Part;
-use tercet_operator::records::ProcessorRecords;
+use tercet_inspect::records::ProcessorRecords;
 use tercet_order_model::Service;
 use tercet_testbed::eventually;
 use tokio::process::Command;

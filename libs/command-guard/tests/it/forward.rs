@@ -1,7 +1,7 @@
 //! Forward commands that are sent once, again, and concurrently.
 
 use tercet_command_guard::{
-    Admission, Decision, Direction, Error, admit_forward, admit_forward_all, keep_outcome,
+    Admission, DecidedCommand, Direction, Error, admit_forward, admit_forward_all, keep_outcome,
     keep_outcomes,
 };
 use tercet_testbed::postgres::waits_for_a_lock;
@@ -151,7 +151,7 @@ async fn a_batch_of_outcomes_names_the_command_that_is_not_open() {
     let (database, sagas) = (database().await, [Uuid::now_v7(), Uuid::now_v7()]);
     let mut conn = database.pool().acquire().await.unwrap();
     let kept = outcome("PaymentCharged");
-    let decisions = sagas.map(|saga_id| Decision {
+    let decisions = sagas.map(|saga_id| DecidedCommand {
         saga_id,
         step: "charge",
         direction: Direction::Forward,

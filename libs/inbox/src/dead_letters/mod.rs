@@ -10,7 +10,3 @@ pub use redrive::{AGE_MAX, OperatorAction, Redriven, redrive};
 pub use requests::{RedriveRequest, request_redrive};
 pub(crate) use requests::{redrive_requested, requested};
 pub(crate) use store::{count, store};
-
-#[allow(deprecated, reason = "the former name keeps working")]
-#[doc(hidden)]
-pub use crate::compat::Wish;

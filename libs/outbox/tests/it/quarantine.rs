@@ -3,7 +3,7 @@
 use sqlx::PgPool;
 use tercet_outbox::{
     Relay, enqueue,
-    quarantine::{Decision, discard, list, requeue},
+    quarantine::{Justification, discard, list, requeue},
     republish,
 };
 use tercet_testbed::postgres::waits_for_a_lock;
@@ -11,7 +11,7 @@ use uuid::Uuid;
 
 use crate::support::{Broker, committed, database, event, long_lease, pending, refused, relay};
 
-const BY_ANN: Decision<'_> = Decision {
+const BY_ANN: Justification<'_> = Justification {
     actor: "ann",
     reason: "the topic takes 2 MB now",
 };
@@ -113,23 +113,19 @@ async fn republishing_waits_for_the_aggregate_and_repeats_its_stand_in() {
     let batch = republish::next_batch(&mut conn, since, 0..=i64::MAX, 2).await;
     let (_, firsts) = batch.unwrap().unwrap();
     assert_eq!(firsts.len(), 1);
-    let queue = async |conn: &mut sqlx::PgConnection| {
-        republish::queue_batch(conn, &firsts, STAND_IN)
-            .await
-            .unwrap()
-    };
-    assert_eq!(queue(&mut conn).await.blocked, firsts);
-    discard(&mut conn, id, STAND_IN, BY_ANN).await.unwrap();
-    assert_eq!(queue(&mut conn).await.busy, firsts);
-    while pending(pool).await > 0 {
-        relay.one_pass().await.unwrap();
-    }
+    let mut batch = republish::Batch::new(firsts.clone());
+    batch.advance(&mut conn, STAND_IN).await.unwrap();
+    assert!(batch.is_blocked());
 
-    let events = queue(&mut conn).await.events;
-    assert_eq!(events.len(), 3, "also the one after the batch");
-    while republish::unpublished(&mut conn, &events).await.unwrap() != (0, 0) {
+    discard(&mut conn, id, STAND_IN, BY_ANN).await.unwrap();
+    let mut batch = republish::Batch::new(firsts);
+    let has_changed = batch.advance(&mut conn, STAND_IN).await.unwrap();
+    assert!(!has_changed, "the aggregate has pending events");
+    while !batch.is_done() {
         relay.one_pass().await.unwrap();
+        batch.advance(&mut conn, STAND_IN).await.unwrap();
     }
+    assert_eq!(batch.republished(), 3, "also the one after the batch");
     let records = broker.records();
     assert_eq!(records[..3], records[3..]);
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use sqlx::PgPool;
 use tercet_outbox::{
     KafkaPublisher, Relay, Wake, enqueue,
-    quarantine::{self, Decision, Quarantined},
+    quarantine::{self, Justification, Quarantined},
 };
 use tercet_testbed::{eventually, kafka};
 use tokio::task::JoinHandle;
@@ -19,7 +19,7 @@ const BACKLOG: i64 = 100_000;
 /// Each event waits for the one before it, so all of them would take many minutes.
 const PUBLISHED_MIN: i64 = 200;
 const SOON: Duration = Duration::from_mins(2);
-const BY_ANN: Decision<'_> = Decision {
+const BY_ANN: Justification<'_> = Justification {
     actor: "ann",
     reason: "no consumer reads 2 MB",
 };

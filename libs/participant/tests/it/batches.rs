@@ -3,7 +3,7 @@
 use std::pin::pin;
 
 use futures::future::join_all;
-use tercet_participant::{Ack, Call, Error, Handler, Outcome, Transaction};
+use tercet_participant::{Ack, AdmittedCommand, Error, Handler, Outcome, Transaction};
 
 use crate::shipping::{Ship, Shipping, event, forward, sagas};
 
@@ -78,10 +78,11 @@ impl Handler for Faulty {
     async fn execute_all(
         &self,
         tx: &mut Transaction,
-        calls: &[Call<'_, i32>],
+        calls: &[AdmittedCommand<'_, i32>],
     ) -> Result<Vec<Outcome>, Error> {
         Ship.execute_all(tx, calls).await?;
-        let outcome = |it: &Call<'_, i32>| Outcome::Now(event(it.key.saga_id, 1, "ByFallback"));
+        let outcome =
+            |it: &AdmittedCommand<'_, i32>| Outcome::Now(event(it.key.saga_id, 1, "ByFallback"));
         match self {
             Self::ReturnsNoOutcomes => Ok(Vec::new()),
             Self::NeedsFallback => Err(sqlx::Error::RowNotFound.into()),

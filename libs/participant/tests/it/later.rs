@@ -1,7 +1,8 @@
 //! Accepted now, outcome later.
 
 use tercet_participant::{
-    Ack, Call, Endpoint, Error, Event, Handler, OpenCommand, Outcome, Transaction, lock_step,
+    Ack, AdmittedCommand, Endpoint, Error, Event, Handler, OpenCommand, Outcome, Transaction,
+    lock_step,
 };
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
@@ -11,7 +12,7 @@ use crate::shipping::{Ship, Shipping, event, forward, sagas};
 struct Book(UnboundedSender<OpenCommand>);
 
 impl Book {
-    fn wake_worker(&self, tx: &mut Transaction, call: &Call<'_, i32>) {
+    fn wake_worker(&self, tx: &mut Transaction, call: &AdmittedCommand<'_, i32>) {
         let (worker, command) = (self.0.clone(), call.open_command());
         tx.after_commit(move || worker.send(command).unwrap());
     }
@@ -22,13 +23,21 @@ impl Handler for Book {
     type Error = Error;
     const CRASH_POINT: &str = "shipping.book";
 
-    async fn execute(&self, tx: &mut Transaction, call: &Call<'_, i32>) -> Result<Outcome, Error> {
+    async fn execute(
+        &self,
+        tx: &mut Transaction,
+        call: &AdmittedCommand<'_, i32>,
+    ) -> Result<Outcome, Error> {
         self.wake_worker(tx, call);
         Ship.execute(tx, call).await?;
         Ok(Outcome::Later)
     }
 
-    async fn resume(&self, tx: &mut Transaction, call: &Call<'_, i32>) -> Result<(), Error> {
+    async fn resume(
+        &self,
+        tx: &mut Transaction,
+        call: &AdmittedCommand<'_, i32>,
+    ) -> Result<(), Error> {
         self.wake_worker(tx, call);
         Ok(())
     }

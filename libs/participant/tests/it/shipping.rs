@@ -6,8 +6,8 @@ use serde_json::json;
 use sqlx::{PgPool, types::Json};
 use tercet_outbox::Wake;
 use tercet_participant::{
-    Ack, Call, CommandKey, Direction, Endpoint, Error, Event, Handler, Outcome, Participant,
-    Transaction,
+    Ack, AdmittedCommand, CommandKey, Direction, Endpoint, Error, Event, Handler, Outcome,
+    Participant, Transaction,
 };
 use tercet_testbed::postgres::TestDatabase;
 use uuid::Uuid;
@@ -34,7 +34,11 @@ impl Handler for Ship {
     type Error = Error;
     const CRASH_POINT: &str = "shipping.ship";
 
-    async fn execute(&self, tx: &mut Transaction, call: &Call<'_, i32>) -> Result<Outcome, Error> {
+    async fn execute(
+        &self,
+        tx: &mut Transaction,
+        call: &AdmittedCommand<'_, i32>,
+    ) -> Result<Outcome, Error> {
         sqlx::query("INSERT INTO shipments (order_id, parcels) VALUES ($1, $2)")
             .bind(call.key.saga_id)
             .bind(call.command)
@@ -55,7 +59,11 @@ impl Handler for Recall {
         Direction::Backward
     }
 
-    async fn execute(&self, tx: &mut Transaction, call: &Call<'_, ()>) -> Result<Outcome, Error> {
+    async fn execute(
+        &self,
+        tx: &mut Transaction,
+        call: &AdmittedCommand<'_, ()>,
+    ) -> Result<Outcome, Error> {
         let order = call.key.saga_id;
         if call.nothing_to_undo {
             return Ok(Outcome::Now(event(order, 1, "NothingToRecall")));

@@ -2,7 +2,6 @@
 
 use std::{collections::BTreeMap, error::Error, fmt, future::Future};
 
-use futures::TryFutureExt as _;
 use serde_json::Value;
 use sqlx::PgConnection;
 use tercet_saga::{Definition, Direction, Saga};
@@ -21,15 +20,6 @@ pub trait Participants<S: Saga>: Send + Sync + 'static {
         &self,
         command: Outgoing<S::Command>,
     ) -> impl Future<Output = Result<Ack, SendError>> + Send;
-
-    /// Sends one command, with an error that can say more than that of [`send`](Self::send). The engine calls this
-    /// method, which by default calls `send`.
-    fn call(
-        &self,
-        command: Outgoing<S::Command>,
-    ) -> impl Future<Output = Result<Ack, CallError>> + Send {
-        self.send(command).map_err(CallError::from_text)
-    }
 
     /// Parses an outcome into the saga's reply.
     ///
@@ -280,6 +270,10 @@ pub enum SendError {
     /// The call failed or timed out. The saga sends the command again.
     #[error("no ack: {0}")]
     NoAck(String),
+    /// The guard has admitted the command, and its handler has failed. The saga sends it again. Unlike a timeout, this
+    /// proves that the command has no outcome.
+    #[error("no ack: {0}")]
+    HandlerFailed(String),
     /// There was no connection. The saga sends again soon, and does not count the attempt.
     #[error("cannot connect: {0}")]
     CannotConnect(String),
@@ -295,28 +289,6 @@ pub enum SendError {
     /// The step was undone before this forward command came.
     #[error("the step was already undone")]
     AlreadyUndone,
-}
-
-/// A [`SendError`], or one that shows more about the participant.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-pub enum CallError {
-    /// The send ended without an ack, and nothing more is known.
-    #[error(transparent)]
-    Send(#[from] SendError),
-    /// The guard has admitted the command, and its handler has failed. Unlike a timeout, that proves that the command
-    /// has no outcome.
-    #[error("no ack: {0}")]
-    HandlerFailed(String),
-}
-
-impl From<CallError> for SendError {
-    fn from(error: CallError) -> Self {
-        match error {
-            CallError::Send(error) => error,
-            CallError::HandlerFailed(text) => Self::NoAck(text),
-        }
-    }
 }
 
 /// The error for an outcome that can never be read.

@@ -5,8 +5,8 @@ mod function;
 mod other_version;
 
 pub use contract::{
-    Abandoned, Ack, BoxError, CallError, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants,
-    ReadError, SagaRef, SendError, Stuck,
+    Abandoned, Ack, BoxError, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants, ReadError,
+    SagaRef, SendError, Stuck,
 };
 pub use function::{ParticipantsFn, participants_fn};
 pub use other_version::OtherVersion;

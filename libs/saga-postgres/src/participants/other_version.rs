@@ -8,8 +8,8 @@ use tercet_saga::Saga;
 use tracing::Span;
 
 use super::contract::{
-    Abandoned, Ack, BoxError, CallError, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants,
-    ReadError, SagaRef, SendError, Stuck,
+    Abandoned, Ack, BoxError, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants, ReadError,
+    SagaRef, SendError, Stuck,
 };
 
 /// The participants of the saga `S`, for any other version of it that has the same data, commands and replies.
@@ -36,10 +36,6 @@ where
 {
     async fn send(&self, command: Outgoing<S::Command>) -> Result<Ack, SendError> {
         self.participants.send(command).await
-    }
-
-    async fn call(&self, command: Outgoing<S::Command>) -> Result<Ack, CallError> {
-        self.participants.call(command).await
     }
 
     fn read(&self, outcome: &OutcomeEvent) -> Result<S::Reply, ReadError> {

@@ -8,7 +8,7 @@ use tercet_grpc_status::decode;
 use tercet_protocol::{
     ERROR_DOMAIN,
     command::{COMMAND_ID_HEADER, HIGHEST_EPOCH, SAGA_ID_HEADER, STALE_EPOCH, STEP_ALREADY_UNDONE},
-    current::v1 as pb,
+    v1 as pb,
 };
 use tercet_saga::{Direction, RETRY_INFIX};
 use tercet_service_kit::client::{Peer, is_credential_refused, was_not_processed};

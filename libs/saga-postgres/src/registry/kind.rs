@@ -17,7 +17,7 @@ use tracing::Span;
 use crate::{
     error::Error,
     outline::Outline,
-    participants::{Abandoned, Ack, BoxError, CallError, OnCommit, OutcomeEvent, SagaRef, Stuck},
+    participants::{Abandoned, Ack, BoxError, OnCommit, OutcomeEvent, SagaRef, SendError, Stuck},
     store::{KeptDecision, SagaRow, Save},
 };
 
@@ -144,7 +144,7 @@ pub(crate) struct Command {
     pub(super) call: Mutex<Box<dyn Fn() -> Call + Send>>,
 }
 
-type Call = BoxFuture<'static, Result<Ack, CallError>>;
+type Call = BoxFuture<'static, Result<Ack, SendError>>;
 
 impl Command {
     /// A call to the participant.

@@ -228,7 +228,7 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
             epoch: send.epoch,
             call: Mutex::new(Box::new(move || {
                 let (kind, outgoing) = (Arc::clone(&self), outgoing.clone());
-                async move { kind.participants.call(outgoing).await }.boxed()
+                async move { kind.participants.send(outgoing).await }.boxed()
             })),
         }
     }

@@ -18,7 +18,6 @@ mod outcomes;
 mod participants_fn;
 mod paused;
 mod registry;
-mod released_api;
 mod shutdown;
 
 mod sleep;

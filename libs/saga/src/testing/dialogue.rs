@@ -11,6 +11,7 @@ use crate::{
     input::{CALL_QUEUED, Closing, EndState, Input, Judgement, SendFailure},
     instance::{Direction, Failure, Instance, Status, command_id},
     retry::{Jitter, Timing, later},
+    rule_set::Rules,
     step::{Reply, Saga},
     transition::{Saved, start},
 };
@@ -265,7 +266,7 @@ impl<S: Saga> Conversation<S> {
         let stuck = self.instance.stuck_reason.clone();
         while self.instance.command_id == command && self.instance.stuck_reason == stuck {
             // A saga that may come from a backup gives a step up only after an ack.
-            if S::Reply::RULES.catches_up && self.instance.epoch > 1 {
+            if S::Reply::RULES == Rules::SDK && self.instance.epoch > 1 {
                 self.now = self
                     .instance
                     .next_action_at

@@ -23,6 +23,3 @@ mod sweep;
 pub use dialogue::{Conversation, Dialogue};
 pub use expect::Ending;
 pub use sweep::{CommandResult, Run, sweep};
-
-#[doc(hidden)]
-pub use crate::compat::Decision;

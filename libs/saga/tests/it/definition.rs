@@ -244,7 +244,7 @@ fn zero_wait_is_refused() {
         (
             "budget_default",
             Timing {
-                budget_default: zero,
+                budget_default: Some(zero),
                 ..timing()
             },
         ),
@@ -258,7 +258,7 @@ fn zero_wait_is_refused() {
         (
             "attempts_max",
             Timing {
-                attempts_max: 0,
+                attempts_max: Some(0),
                 ..timing()
             },
         ),

@@ -120,7 +120,7 @@ fn close_lists_neither_delays_nor_steps_left_out() {
 #[test]
 fn delay_is_no_step_without_an_error_limit() {
     let timing = Timing {
-        budget_default: HOUR,
+        budget_default: Some(HOUR),
         ..Timing::default()
     };
     let definition = Definition::<Loan>::build(timing).unwrap();

@@ -40,7 +40,7 @@ fn long_wait_outlasts_failed_sends_retries_and_restarts() {
 #[test]
 fn participant_that_stops_acking_makes_a_long_wait_stuck() {
     let mut saga = waiting();
-    for _ in 0..Timing::default().attempts_max {
+    for _ in 0..Timing::DEFAULT_ATTEMPTS_MAX {
         saga.no_ack().timer_fires().asks_again();
     }
     saga.is_stuck(NO_ACK).acks().is_not_stuck();
@@ -51,7 +51,7 @@ fn budget_starts_again_after_a_long_wait() {
     let mut saga = waiting();
     let ended = saga.answer(Reply::Delayed("BANK_DOWN")).now();
     saga.times_out().is_stuck(TIME_IS_UP);
-    assert_eq!(saga.now() - ended, Timing::default().budget_default);
+    assert_eq!(saga.now() - ended, Timing::DEFAULT_BUDGET);
 }
 
 #[test]

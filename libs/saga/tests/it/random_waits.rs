@@ -179,7 +179,7 @@ impl<S: Saga<Data = bool, Reply = Answer>> Run<S> {
             Some(reason) => {
                 assert_eq!(step.class(), Class::Compensatable);
                 assert!(reason != COMMAND_REJECTED && !was_rejected && !step.is_delay());
-                assert!(!was_queued || now - before.step_since >= Timing::default().budget_default);
+                assert!(!was_queued || now - before.step_since >= Timing::DEFAULT_BUDGET);
             }
             None if step.is_delay() => {
                 let is_until = (self.shape >> (4 * at)) % 8 == 7;

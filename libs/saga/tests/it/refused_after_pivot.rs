@@ -144,7 +144,7 @@ fn errors_between_acks_count_only_if_the_definition_says_so() {
     ] {
         let mut saga = at_send_ticket();
         let command_id = saga.command_id.clone().unwrap();
-        for _ in 0..definition.timing().attempts_max {
+        for _ in 0..Timing::DEFAULT_ATTEMPTS_MAX {
             let failed = Input::SendFailed {
                 command_id: command_id.clone(),
                 kind: SendFailure::NoAck,

@@ -115,7 +115,7 @@ impl RandomSaga {
     pub(crate) fn definition(steps: &[StepKind]) -> Definition<Self> {
         SHAPE.set(steps.to_vec());
         let timing = Timing {
-            budget_default: STEP_BUDGET,
+            budget_default: Some(STEP_BUDGET),
             before_pivot: Some(BEFORE_PIVOT),
             ..Timing::default()
         };

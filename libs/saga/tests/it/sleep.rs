@@ -58,7 +58,7 @@ fn saga_sleeps_until_its_outcome_and_later_steps_keep_their_budget() {
         saga.answer(Verdict::Succeeded).asks("book");
         let started = saga.now();
         saga.times_out();
-        assert_eq!(saga.now() - started, Timing::default().budget_default);
+        assert_eq!(saga.now() - started, Timing::DEFAULT_BUDGET);
     }
 }
 
@@ -108,7 +108,7 @@ fn ack_alone_is_no_reason_to_sleep() {
     let mut saga = Dialogue::start::<Expense>(());
     let started = saga.asks("approve").acks().now();
     saga.times_out();
-    assert_eq!(saga.now() - started, Timing::default().budget_default);
+    assert_eq!(saga.now() - started, Timing::DEFAULT_BUDGET);
 }
 
 #[test]
@@ -123,15 +123,12 @@ fn copy_with_other_timing_keeps_the_wait_limit() {
     let original = Definition::<Expense>::build(Timing::default()).unwrap();
     let original = original.with_wait_limit(limit).unwrap();
     let timing = Timing {
-        attempts_max: Timing::default().attempts_max + 1,
+        attempts_max: Some(13),
         ..Timing::default()
     };
     let copy = original.with_timing(timing).unwrap();
     assert_eq!(copy.id(), original.id());
-    assert_eq!(
-        copy.timing().attempts_max,
-        original.timing().attempts_max + 1
-    );
+    assert_eq!(copy.timing().attempts_max, Some(13));
 
     let now = OffsetDateTime::UNIX_EPOCH;
     let started = start(&copy, Uuid::nil(), (), now).instance;

@@ -50,17 +50,30 @@ fn step_after_a_long_one_has_its_whole_budget() {
 #[test]
 fn changed_default_budget_counts_as_stated() {
     let timing = Timing {
-        budget_default: HOUR,
+        budget_default: Some(HOUR),
         ..Timing::default()
     };
     assert_eq!(time_out(trip(&[], timing).answer(Reply::Done)).0, 3600);
 }
 
 #[test]
+fn stated_limit_of_errors_applies_although_it_equals_the_default() {
+    let timing = Timing {
+        attempts_max: Some(Timing::DEFAULT_ATTEMPTS_MAX),
+        ..Timing::default()
+    };
+    let mut saga = trip(&["book-hotel"], timing);
+    while saga.no_ack().instance().failure.is_none() {
+        saga.timer_fires();
+    }
+    assert_eq!(saga.instance().failure.as_ref().unwrap().reason, NO_ACK);
+}
+
+#[test]
 fn stated_common_budget_and_error_limit_still_apply() {
     let timing = Timing {
         before_pivot: Some(480 * SECOND),
-        attempts_max: 2,
+        attempts_max: Some(2),
         ..Timing::default()
     };
     let mut saga = trip(&["book-hotel"], timing.clone());

@@ -4,16 +4,16 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use tercet_saga::{
     Saga, Status, Step, Verdict,
-    testing::{Decision, sweep},
+    testing::{CommandResult, sweep},
 };
 
 use crate::trip::{Command, Local, Reply, Trip, a_trip};
 
-fn reply(command: &Command, decision: Decision) -> Option<Reply> {
+fn reply(command: &Command, decision: CommandResult) -> Option<Reply> {
     match (decision, command) {
-        (Decision::Done, _) => Some(Reply::Done),
-        (Decision::Refused, Command::CheckVisa) => None,
-        (Decision::Refused, _) => Some(Reply::Refused("REFUSED")),
+        (CommandResult::Done, _) => Some(Reply::Done),
+        (CommandResult::Refused, Command::CheckVisa) => None,
+        (CommandResult::Refused, _) => Some(Reply::Refused("REFUSED")),
     }
 }
 
@@ -53,7 +53,7 @@ impl Saga for Impure {
 #[should_panic(expected = "a command must be the same when it is sent again")]
 fn step_that_is_not_pure_is_detected() {
     sweep::<Impure>((), |_, decision| {
-        (decision == Decision::Done).then_some(Verdict::Succeeded)
+        (decision == CommandResult::Done).then_some(Verdict::Succeeded)
     });
 }
 

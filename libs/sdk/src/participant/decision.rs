@@ -4,7 +4,7 @@ use std::fmt;
 
 use sqlx::{PgConnection, PgTransaction};
 use tercet_participant::{Direction, OpenCommand, Transaction, lock_step};
-use tercet_protocol::{command::command_id, current::v1 as pb};
+use tercet_protocol::{command::command_id, v1 as pb};
 use tercet_service_kit::owned;
 use tercet_statements::solo::Turn;
 use tracing::Span;

@@ -8,7 +8,7 @@ use tercet_participant::{Ack, Direction};
 use tercet_protocol::{
     ERRORS,
     command::{stale_epoch, step_already_undone},
-    current::v1::{self as pb, participant_service_server::ParticipantService},
+    v1::{self as pb, participant_service_server::ParticipantService},
 };
 use tercet_service_kit::server::unavailable;
 use tonic::{
@@ -23,10 +23,8 @@ use super::{
         Failed, Follows, HANDLER_FAILED, NoAck, QUEUED, REFUSAL, RESULT_UNKNOWN, Request, Response,
     },
 };
-use crate::{
-    protocol::server::{self, command_ack, command_key, complete},
-    retention,
-};
+use crate::retention;
+use tercet_participant::protocol::{self as server, command_ack, command_key, complete};
 
 /// Before the caller's deadline, which would count towards its circuit breaker.
 const ANSWER_WITHIN: Duration = Duration::from_secs(3);

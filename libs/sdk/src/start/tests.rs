@@ -8,7 +8,10 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::*;
-use crate::{Call, Command, Config, Reply, Running, Service, Sql, Step};
+use crate::{
+    Call, Config, Running, Service, Step,
+    untyped::{Command, Reply, Sql},
+};
 
 struct Errand;
 

@@ -6,7 +6,6 @@
 //! | [`sweep`]    | only the steps, with replies that you give       | nothing    |
 //! | [`Dialogue`] | one run of the steps, as a conversation          | nothing    |
 
-mod compat;
 mod database;
 mod fault;
 mod faults;
@@ -16,6 +15,3 @@ mod runs;
 pub(crate) use fault::fails_at;
 pub use faults::{Aftermath, Faults, Setup};
 pub use tercet_saga::testing::{CommandResult, Conversation, Dialogue, Ending, Run, sweep};
-
-#[doc(hidden)]
-pub use crate::testing::compat::Decision;

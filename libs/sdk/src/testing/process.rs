@@ -23,7 +23,7 @@ use tercet_saga::{
     Class, Definition, Direction, Failure, OUTCOME_PENDING, Saga, TIME_IS_UP, Timing,
 };
 use tercet_saga_postgres::{
-    Action, CallError, Engine, EngineOptions, Intervention, Outgoing, SagaRef, SendError,
+    Action, Engine, EngineOptions, Intervention, Outgoing, SagaRef, SendError,
     admin::{self, SagaView},
 };
 use tercet_statements::solo::{self, Solo};
@@ -313,7 +313,7 @@ fn without_waits() -> Timing {
         cap_before_pivot: none,
         cap_elsewhere: none,
         cap_cannot_connect: none,
-        attempts_max: 3,
+        attempts_max: Some(3),
         ask_first: none,
         ask_cap: none,
         ..Timing::default()
@@ -393,9 +393,9 @@ impl Transport for Direct {
         &'a self,
         sent: &'a Outgoing<Command>,
         request: Request,
-    ) -> BoxFuture<'a, std::result::Result<Heard, CallError>> {
+    ) -> BoxFuture<'a, std::result::Result<Heard, SendError>> {
         Box::pin(async move {
-            let lost = |why: &str| CallError::from(SendError::NoAck(why.to_owned()));
+            let lost = |why: &str| SendError::NoAck(why.to_owned());
             let name = sent.command.participant;
             let all = self.participants.get().and_then(Weak::upgrade);
             let all = all.ok_or_else(|| lost("the process has stopped"))?;

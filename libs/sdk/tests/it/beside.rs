@@ -4,7 +4,10 @@ use sqlx::{
     AssertSqlSafe, SqlStr,
     migrate::{Migration, MigrationType, Migrator},
 };
-use tercet_sdk::{Call, Config, Reply, Result, Service, Sql, Step, Uuid};
+use tercet_sdk::{
+    Call, Config, Result, Service, Step, Uuid,
+    untyped::{Reply, Sql},
+};
 use tercet_testbed::postgres::{TestDatabase, create_roles, server_url};
 
 use crate::office::{office, saga, until_status};

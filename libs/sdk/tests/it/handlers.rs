@@ -73,7 +73,7 @@ async fn failing_sql_is_shown_and_repeats_no_call(hotel: &Hotel, desk: &Running)
 async fn repeats_of_a_blocked_command_take_no_connections() {
     let mut hotel = Hotel::new(Timing {
         cap_before_pivot: quick().first_try,
-        attempts_max: 1000,
+        attempts_max: Some(1000),
         ..quick()
     })
     .await;

@@ -6,8 +6,9 @@ use std::{
 };
 
 use tercet_sdk::{
-    Call, Command, Config, Failure, Outside, OutsideCall, Reply, Result, Running, Saga, Service,
-    Sql, Step, Timing, Uuid, sqlx,
+    Call, Config, Failure, Outside, OutsideCall, Result, Running, Saga, Service, Step, Timing,
+    Uuid, sqlx,
+    untyped::{Command, Reply, Sql},
 };
 use tercet_testbed::{kafka, postgres::TestDatabase};
 

@@ -3,7 +3,7 @@
 use std::ops::RangeBounds;
 
 use tercet_connect::kafka::{KafkaSettings, Members};
-use tercet_sdk::{Call, Config, Reply, Result, Running, Service, Step, Uuid, sqlx};
+use tercet_sdk::{Call, Config, Result, Running, Service, Step, Uuid, sqlx, untyped::Reply};
 use tercet_testbed::{eventually, kafka, postgres::TestDatabase};
 
 use crate::{

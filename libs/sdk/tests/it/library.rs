@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use tercet_sdk::{
-    Call, Command, Config, Failure, Reply, Result, Running, Saga, SagaView, Service, Sql, Step,
-    Timing, Uuid, sqlx,
+    Call, Config, Failure, Result, Running, Saga, SagaView, Service, Step, Timing, Uuid, sqlx,
+    untyped::{Command, Reply, Sql},
 };
 use tercet_testbed::{eventually, kafka, postgres::TestDatabase};
 

@@ -15,9 +15,10 @@ use sqlx::{
     query, query_as, query_scalar,
 };
 use tercet_sdk::{
-    Call, Command, Config, Decision, Failure, Outside, OutsideCall, Reply, Result, Saga, Service,
-    Sql, Status, Step, Uuid, Value, fault_point,
+    Call, Config, Failure, Outside, OutsideCall, Result, Saga, Service, Status, Step, Uuid, Value,
+    fault_point,
     testing::{Aftermath, Faults, Setup},
+    untyped::{Command, Decision, Reply, Sql},
 };
 use tercet_testbed::postgres::server_url;
 

@@ -18,9 +18,9 @@ macro_rules! saga {
             const NAME: &str = "errand";
             const VERSION: u32 = $version;
             type Data = String;
-            type Command = tercet_sdk::Command;
-            type Local = tercet_sdk::Sql;
-            type Reply = tercet_sdk::Reply;
+            type Command = tercet_sdk::untyped::Command;
+            type Local = tercet_sdk::untyped::Sql;
+            type Reply = tercet_sdk::untyped::Reply;
 
             fn steps() -> Vec<tercet_sdk::Step<Self>> {
                 vec![$($step),+]
@@ -30,8 +30,8 @@ macro_rules! saga {
 }
 pub(crate) use saga;
 
-pub(crate) fn office(handler: &'static str, text: &str) -> tercet_sdk::Command {
-    tercet_sdk::Command::new("office", handler, text)
+pub(crate) fn office(handler: &'static str, text: &str) -> tercet_sdk::untyped::Command {
+    tercet_sdk::untyped::Command::new("office", handler, text)
 }
 
 /// Commands are repeated soon, and the third error gives a step up.
@@ -42,7 +42,7 @@ pub(crate) fn quick() -> Timing {
         ask_first: soon,
         ask_cap: 4 * soon,
         cap_elsewhere: 4 * soon,
-        attempts_max: 3,
+        attempts_max: Some(3),
         ..Timing::default()
     }
 }

@@ -1,6 +1,9 @@
 //! A saga and its handlers on PostgreSQL alone, and their move to two services.
 
-use tercet_sdk::{Decision, Failure, Reply, Running, Service, Step, Timing, Uuid, sqlx};
+use tercet_sdk::{
+    Failure, Running, Service, Step, Timing, Uuid, sqlx,
+    untyped::{Decision, Reply},
+};
 use tercet_testbed::local::LocalPgBouncer;
 
 use crate::{

@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use tercet_sdk::{Call, Outside, OutsideCall, Reply, Result, Running, Step, Uuid};
+use tercet_sdk::{Call, Outside, OutsideCall, Result, Running, Step, Uuid, untyped::Reply};
 use tercet_testbed::eventually;
 use tokio::sync::Semaphore;
 

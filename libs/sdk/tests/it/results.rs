@@ -2,7 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 use tercet_sdk::{
-    Call, Command, Failure, Reply, Result, Running, Sql, Step, Uuid, Value, json, sqlx,
+    Call, Failure, Result, Running, Step, Uuid, Value, json, sqlx,
+    untyped::{Command, Reply, Sql},
 };
 
 use crate::office::{Office, office, quick, report, saga, until};

@@ -8,7 +8,9 @@ use tercet_protocol::{
     command::command_id,
     v1::{self as pb, Direction, participant_service_client::ParticipantServiceClient},
 };
-use tercet_sdk::{Call, Config, Failure, Reply, Result, Running, Service, Step, Timing, Uuid};
+use tercet_sdk::{
+    Call, Config, Failure, Result, Running, Service, Step, Timing, Uuid, untyped::Reply,
+};
 use tercet_service_kit::client::{channel, request};
 use tercet_testbed::{
     eventually,
@@ -312,7 +314,7 @@ async fn saga_that_outlives_its_guards_is_stuck_instead_of_compensated() {
     let desk = Service::new(Config::new("desk", desk_database.url(), ""))
         .participant("office", office.url())
         .saga_with::<Errand>(Timing {
-            attempts_max: u32::MAX,
+            attempts_max: Some(u32::MAX),
             ..quick()
         });
     let desk = desk.start().await.unwrap();

@@ -5,7 +5,7 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-use tercet_sdk::{Call, Reply, Step, Uuid};
+use tercet_sdk::{Call, Step, Uuid, untyped::Reply};
 
 use crate::office::{Office, office, quick, report, retry, saga};
 

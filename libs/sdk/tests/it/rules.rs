@@ -2,13 +2,10 @@
 
 use std::time::Duration;
 
-use tercet_protocol::{
-    current::v1::{self as pb, saga_admin_service_client::SagaAdminServiceClient},
-    message,
-};
+use tercet_protocol::v1::{self as pb, saga_admin_service_client::SagaAdminServiceClient};
 use tercet_sdk::{
-    Call, Config, Outside, OutsideCall, Reply, Result, Running, Saga, Service, Step, Timing, Uuid,
-    sqlx,
+    Call, Config, Outside, OutsideCall, Result, Running, Saga, Service, Step, Timing, Uuid, sqlx,
+    untyped::Reply,
 };
 use tercet_service_kit::client::{channel, request};
 use tercet_testbed::{eventually, kafka};
@@ -65,7 +62,7 @@ fn handlers(service: Service) -> Service {
 /// Commands are repeated soon, with the default limit of errors.
 fn timing() -> Timing {
     Timing {
-        attempts_max: Timing::default().attempts_max,
+        attempts_max: None,
         ..quick()
     }
 }
@@ -190,10 +187,10 @@ async fn operator_skips_one_undo_and_the_earlier_one_runs() {
             reason: "cancelled by phone".to_owned(),
             expected_version: desk.saga(saga_id).await.unwrap().version,
         };
-        let skip = message!(pb::SkipStepRequest {
+        let skip = pb::SkipStepRequest {
             saga_id: saga_id.to_string(),
-            wish: Some(wish)
-        });
+            wish: Some(wish),
+        };
         admin.skip_step(request(skip, TIMEOUT)).await.ok()
     })
     .await;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use tercet_protocol::v1::{self as pb, saga_admin_service_client::SagaAdminServiceClient};
-use tercet_sdk::{Failure, Reply, Timing, Value, json, serde_json};
+use tercet_sdk::{Failure, Timing, Value, json, serde_json, untyped::Reply};
 use tercet_service_kit::client::{channel, request};
 
 use crate::library::{Library, TIMEOUT};
@@ -103,6 +103,7 @@ async fn stuck_saga_is_an_event_and_an_operator_closes_it() {
                     expected_version: library.desk.saga(saga.saga_id).await.unwrap().version,
                 }),
                 order_end: pb::close_saga_request::OrderEnd::Cancelled.into(),
+                ..Default::default()
             };
             admin.close_saga(request(close, TIMEOUT)).await.ok()
         });

@@ -8,7 +8,8 @@ use std::{
 };
 
 use tercet_sdk::{
-    Call, Outside, OutsideCall, Reply, Result, Service, Status, Step, Uuid, testing::Faults,
+    Call, Outside, OutsideCall, Result, Service, Status, Step, Uuid, testing::Faults,
+    untyped::Reply,
 };
 use tercet_testbed::postgres::server_url;
 

@@ -5,8 +5,9 @@ use std::time::Duration;
 use futures::future::join_all;
 use sqlx::AssertSqlSafe;
 use tercet_sdk::{
-    Call, Config, Failure, Reply, Result, Running, Saga, Service, Sql, Step, Timing, Uuid,
+    Call, Config, Failure, Result, Running, Saga, Service, Step, Timing, Uuid,
     testing::Faults,
+    untyped::{Reply, Sql},
 };
 use tercet_testbed::{
     eventually, kafka,
@@ -78,7 +79,7 @@ fn sagas(config: Config, timing: &Timing) -> Service {
 /// So a saga that completes has not had a single error.
 fn no_errors() -> Timing {
     Timing {
-        attempts_max: 1,
+        attempts_max: Some(1),
         ..Timing::default()
     }
 }

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use tercet_sdk::{Call, Reply, Result, Running, Saga, Service, Step, Uuid, sqlx};
+use tercet_sdk::{Call, Result, Running, Saga, Service, Step, Uuid, sqlx, untyped::Reply};
 
 use crate::office::{Office, office, report, saga, until, until_status};
 
-fn approve<S: Saga<Data = String, Command = tercet_sdk::Command>>() -> Step<S> {
+fn approve<S: Saga<Data = String, Command = tercet_sdk::untyped::Command>>() -> Step<S> {
     let step = Step::compensatable("approve", |it: &String| office("ask", it));
     step.nothing_to_undo().may_wait(Duration::from_hours(24))
 }

@@ -1,6 +1,6 @@
 //! The writes of a service inside an application show in its `/readyz`.
 
-use tercet_sdk::{Failure, Reply, Timing, Uuid, sqlx};
+use tercet_sdk::{Failure, Timing, Uuid, sqlx, untyped::Reply};
 use tercet_testbed::{eventually, local::free_port};
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},

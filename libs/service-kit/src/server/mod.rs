@@ -19,9 +19,6 @@ mod limits;
 mod reflection;
 mod responses;
 
-#[allow(deprecated, reason = "the former name")]
-#[doc(hidden)]
-pub use crate::compat::Frame;
 pub(crate) use builder::Reserved;
 pub use builder::{GrpcServer, ServeError, bind};
 pub(crate) use current_call::CurrentCall;

@@ -3,14 +3,10 @@
 //! A service defines its settings as a `#[derive(clap::Parser)]` struct with an `env` for each, so that `--help`
 //! shows variable, default and unit. A setting with `hide_env_values` is a secret: its value is never printed, and
 //! `X_FILE` can name a file with the value of the variable `X`.
-//!
-//! To rename a setting, give it the former flag as an `alias`. That also keeps its former variable working: the same
-//! prefix, and then the alias in upper snake case.
 
 mod database_urls;
 mod gather;
 pub(crate) mod outbox;
-mod renamed;
 mod retention;
 mod security;
 mod service;
@@ -23,8 +19,6 @@ use std::process::ExitCode;
 
 use clap::{ArgMatches, CommandFactory, Parser};
 use tercet_connect::{Variables, arguments::read_secret_files};
-
-use renamed::FormerNames;
 
 #[doc(hidden)]
 pub use outbox::HELP as OUTBOX_HELP;
@@ -164,28 +158,21 @@ fn try_parse_with<T: Parser>(
     let program = program.map_or(command.get_name().into(), OsStr::to_string_lossy);
     let program = program.into_owned();
 
-    let former_names = FormerNames::find(&command, &arguments, |name| std::env::var_os(name));
-    problems.extend_from_slice(former_names.conflicts());
-    let matches = match gather::matches(former_names.apply(command.clone()), &arguments) {
-        // The help shows only the present names.
-        Err(gather::Failed::Shown(_)) => gather::matches(command, &arguments),
-        matches => matches,
-    };
+    let matches = gather::matches(command, &arguments);
     problems.extend(matches.as_ref().ok().and_then(check_sources));
-    let reword = |problem: String| former_names.reword(problem);
     let parsed = matches.and_then(|matches| {
         T::from_arg_matches(&matches)
             .map_err(|error| gather::Failed::Wrong(vec![error.to_string()]))
     });
     match parsed {
         Ok(settings) => {
-            problems.extend(check(&settings).into_iter().map(reword));
+            problems.extend(check(&settings));
             if problems.is_empty() {
                 return Ok(settings);
             }
         }
         Err(gather::Failed::Shown(answer)) => return Err(Stop::Shown(answer)),
-        Err(gather::Failed::Wrong(found)) => problems.extend(found.into_iter().map(reword)),
+        Err(gather::Failed::Wrong(found)) => problems.extend(found),
     }
     Err(Stop::Wrong(WrongSettings { program, problems }))
 }

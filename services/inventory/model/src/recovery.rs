@@ -14,7 +14,6 @@ pub const RECOVERY_METADATA: &str = "tercet-recovery";
 row! {
     /// A reservation, and the saga that made it.
     #[derive(Debug, Clone, Default, PartialEq, Eq)]
-    #[non_exhaustive]
     pub struct Reservation {
         pub id: Uuid,
         pub order_id: Uuid,

@@ -64,7 +64,6 @@ impl Stored for StockMovement {
 row! {
     /// What one return has added to the stock of one SKU; read by the reservation's id.
     #[derive(Debug, Clone, PartialEq, Eq)]
-    #[non_exhaustive]
     pub struct Restocked {
         pub reservation_id: Uuid,
         pub return_id: Uuid,

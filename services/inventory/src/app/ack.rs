@@ -7,7 +7,7 @@ use super::error::Error;
 
 /// How a command is acknowledged.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Ack {
+pub(crate) enum Ack {
     /// Received for the first time; the outcome is published on Kafka.
     Accepted,
     /// Received before; this is its outcome.

@@ -8,7 +8,7 @@ use crate::{
 };
 
 #[derive(Debug, thiserror::Error)]
-pub enum Error {
+pub(crate) enum Error {
     #[error(transparent)]
     Store(#[from] StoreError),
     #[error("the task was aborted")]
@@ -64,7 +64,7 @@ impl From<tercet_participant::Error> for Error {
 }
 
 impl Error {
-    pub fn is_transient(&self) -> bool {
+    pub(crate) fn is_transient(&self) -> bool {
         match self {
             Self::Store(error) => error.is_transient(),
             Self::Aborted(_) | Self::TransactionAborted => true,

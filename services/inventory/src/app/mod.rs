@@ -27,9 +27,9 @@ mod back_office {
     pub(super) mod shard_stock;
 }
 
-pub use ack::Ack;
+pub(crate) use ack::Ack;
 pub(crate) use after_sale::restock_lines::RestockLines;
-pub use error::Error;
+pub(crate) use error::Error;
 pub(crate) use expire_reservations::run_sweeper;
 pub(crate) use release_reservation::ReleaseReservation;
 pub(crate) use reserve_stock::ReserveStock;

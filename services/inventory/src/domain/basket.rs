@@ -6,18 +6,18 @@ use super::sku::Sku;
 
 /// The quantity of one SKU, 1 to [`Quantity::MAX`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Quantity(i64);
+pub(crate) struct Quantity(i64);
 
 /// The quantity is out of range.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("must be 1 to {}", Quantity::MAX)]
-pub struct InvalidQuantity;
+pub(crate) struct InvalidQuantity;
 
 impl Quantity {
     /// Small enough that no sum of [`Basket::LINES_MAX`] lines overflows.
-    pub const MAX: i64 = 1_000_000;
+    pub(crate) const MAX: i64 = 1_000_000;
 
-    pub fn parse(number: i64) -> Result<Self, InvalidQuantity> {
+    pub(crate) fn parse(number: i64) -> Result<Self, InvalidQuantity> {
         if (1..=Self::MAX).contains(&number) {
             Ok(Self(number))
         } else {
@@ -25,21 +25,21 @@ impl Quantity {
         }
     }
 
-    pub const fn get(self) -> i64 {
+    pub(crate) const fn get(self) -> i64 {
         self.0
     }
 }
 
 /// A SKU and its quantity.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Line {
+pub(crate) struct Line {
     pub sku: Sku,
     pub quantity: Quantity,
 }
 
 /// A line for which stock is missing.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct MissingLine {
+pub(crate) struct MissingLine {
     pub sku: Sku,
     pub requested: i64,
     pub available: i64,
@@ -47,11 +47,11 @@ pub struct MissingLine {
 
 /// The lines of one reservation: each SKU once, in lock order.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Basket(BTreeMap<Sku, Quantity>);
+pub(crate) struct Basket(BTreeMap<Sku, Quantity>);
 
 /// The lines are not a valid basket.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum InvalidBasket {
+pub(crate) enum InvalidBasket {
     #[error("must have 1 to {} lines", Basket::LINES_MAX)]
     LineCount,
     #[error("the lines of {sku} must add up to {} at most", Quantity::MAX)]
@@ -59,10 +59,10 @@ pub enum InvalidBasket {
 }
 
 impl Basket {
-    pub const LINES_MAX: usize = 50;
+    pub(crate) const LINES_MAX: usize = 50;
 
     /// Lines of the same SKU are summed: each alone might fit into the stock where the sum does not.
-    pub fn from_lines(lines: Vec<Line>) -> Result<Self, InvalidBasket> {
+    pub(crate) fn from_lines(lines: Vec<Line>) -> Result<Self, InvalidBasket> {
         if !(1..=Self::LINES_MAX).contains(&lines.len()) {
             return Err(InvalidBasket::LineCount);
         }
@@ -77,26 +77,29 @@ impl Basket {
         Ok(Self(basket))
     }
 
-    pub fn lines(&self) -> impl Iterator<Item = Line> {
+    pub(crate) fn lines(&self) -> impl Iterator<Item = Line> {
         self.0.iter().map(|(sku, quantity)| Line {
             sku: sku.clone(),
             quantity: *quantity,
         })
     }
 
-    pub fn skus(&self) -> Vec<&str> {
+    pub(crate) fn skus(&self) -> Vec<&str> {
         self.0.keys().map(Sku::as_str).collect()
     }
 
     /// In the order of [`Basket::skus`].
-    pub fn quantities(&self) -> Vec<i64> {
+    pub(crate) fn quantities(&self) -> Vec<i64> {
         self.0.values().map(|quantity| quantity.get()).collect()
     }
 }
 
 /// Decides which baskets get stock that is not enough for all, in order of arrival. Returns the missing lines of
 /// each. A basket without any is reserved.
-pub fn last_units(baskets: &[&Basket], mut available: BTreeMap<Sku, i64>) -> Vec<Vec<MissingLine>> {
+pub(crate) fn last_units(
+    baskets: &[&Basket],
+    mut available: BTreeMap<Sku, i64>,
+) -> Vec<Vec<MissingLine>> {
     let mut take = |basket: &Basket| {
         let missing = basket.0.iter().filter_map(|(sku, requested)| {
             let requested = requested.get();

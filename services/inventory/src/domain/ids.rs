@@ -18,7 +18,7 @@ typed_id! {
 
 impl AdjustmentId {
     /// The id for the demo stock of `sku`: the same at every start, so that it is added once.
-    pub fn of_demo_stock(sku: &str) -> Self {
+    pub(crate) fn of_demo_stock(sku: &str) -> Self {
         let name = format!("https://tercet.dev/demo/stock/{sku}");
         Uuid::new_v5(&Uuid::NAMESPACE_URL, name.as_bytes()).into()
     }

@@ -13,13 +13,10 @@ pub(crate) mod back_office {
     pub(super) mod shards;
 }
 
-pub use back_office::shards::{InvalidShardCount, ShardCount};
-pub use basket::{Basket, InvalidBasket, InvalidQuantity, Line, MissingLine, Quantity, last_units};
-pub use ids::{AdjustmentId, OrderId, ReservationId};
-pub use reservation::{CommitAction, ReleaseAction, Reservation, ReturnAction, WrongState};
-pub use sku::{InvalidSku, Sku};
-pub use stock::{Adjustment, Delta, InvalidDelta, Movement, StockLevel};
-pub use tercet_inventory_model::{State, UnknownState};
-
-#[doc(hidden)]
-pub use crate::compat::domain::*;
+pub(crate) use back_office::shards::ShardCount;
+pub(crate) use basket::{Basket, Line, MissingLine, Quantity, last_units};
+pub(crate) use ids::{AdjustmentId, OrderId, ReservationId};
+pub(crate) use reservation::{CommitAction, ReleaseAction, Reservation, ReturnAction, WrongState};
+pub(crate) use sku::Sku;
+pub(crate) use stock::{Adjustment, Delta, Movement, StockLevel};
+pub(crate) use tercet_inventory_model::State;

@@ -10,7 +10,7 @@ use super::{
 
 /// A reservation as stored.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Reservation {
+pub(crate) struct Reservation {
     pub id: ReservationId,
     pub order_id: OrderId,
     pub state: State,
@@ -26,7 +26,7 @@ pub struct Reservation {
 /// The state does not allow the command. No known order of events leads here.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("reservation {id} is {}: it cannot be {action}", state.as_str())]
-pub struct WrongState {
+pub(crate) struct WrongState {
     pub id: ReservationId,
     pub state: State,
     /// `committed`, `released` or `returned`.
@@ -35,7 +35,7 @@ pub struct WrongState {
 
 /// The action for a commit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum CommitAction {
+pub(crate) enum CommitAction {
     /// The stock is still reserved, possibly past `expires_at` if the sweeper has not run: take it.
     TakeReserved,
     /// The reservation has expired: take the stock if it is still available.
@@ -47,7 +47,7 @@ pub enum CommitAction {
 
 /// The action for a release.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ReleaseAction {
+pub(crate) enum ReleaseAction {
     Release,
     /// Nothing is reserved: the outcome has `changed = false`. An expired reservation becomes
     /// RELEASED, so that it can no longer be committed: its saga is compensating.
@@ -58,14 +58,14 @@ pub enum ReleaseAction {
 
 /// The action for a return.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ReturnAction {
+pub(crate) enum ReturnAction {
     Return,
     /// Another saga of the same order returned it before: the outcome has `changed = false`.
     Nothing,
 }
 
 impl Reservation {
-    pub fn commit(&self) -> Result<CommitAction, WrongState> {
+    pub(crate) fn commit(&self) -> Result<CommitAction, WrongState> {
         match self.state {
             // `expires_at` does not matter here: the customer has paid, and the stock is still reserved.
             State::Pending => Ok(CommitAction::TakeReserved),
@@ -75,7 +75,7 @@ impl Reservation {
         }
     }
 
-    pub fn release(&self) -> Result<ReleaseAction, WrongState> {
+    pub(crate) fn release(&self) -> Result<ReleaseAction, WrongState> {
         match self.state {
             State::Pending => Ok(ReleaseAction::Release),
             State::Released | State::Expired => Ok(ReleaseAction::Nothing {
@@ -91,7 +91,7 @@ impl Reservation {
         }
     }
 
-    pub fn return_stock(&self) -> Result<ReturnAction, WrongState> {
+    pub(crate) fn return_stock(&self) -> Result<ReturnAction, WrongState> {
         match self.state {
             State::Committed => Ok(ReturnAction::Return),
             State::Returned => Ok(ReturnAction::Nothing),

@@ -10,17 +10,17 @@ use serde::{Deserialize, Serialize};
 /// Ordered by bytes, as the database orders the column: stock rows are always locked in this order.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String")]
-pub struct Sku(String);
+pub(crate) struct Sku(String);
 
 /// The text is not a SKU.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("must be 1 to {} letters, digits, '-', '_' and '.'", Sku::MAX_LEN)]
-pub struct InvalidSku;
+pub(crate) struct InvalidSku;
 
 impl Sku {
-    pub const MAX_LEN: usize = 40;
+    pub(crate) const MAX_LEN: usize = 40;
 
-    pub fn parse(text: &str) -> Result<Self, InvalidSku> {
+    pub(crate) fn parse(text: &str) -> Result<Self, InvalidSku> {
         let fits = (1..=Self::MAX_LEN).contains(&text.len());
         let allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
         if fits && text.bytes().all(allowed) {
@@ -30,7 +30,7 @@ impl Sku {
         }
     }
 
-    pub fn as_str(&self) -> &str {
+    pub(crate) fn as_str(&self) -> &str {
         &self.0
     }
 }

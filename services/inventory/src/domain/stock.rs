@@ -4,7 +4,7 @@ use super::{ids::AdjustmentId, sku::Sku};
 
 /// The stock of one SKU.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct StockLevel {
+pub(crate) struct StockLevel {
     pub sku: Sku,
     /// Units in stock, reserved ones included.
     pub on_hand: i64,
@@ -15,14 +15,18 @@ pub struct StockLevel {
 }
 
 impl StockLevel {
-    pub const fn available(&self) -> i64 {
+    pub(crate) const fn available(&self) -> i64 {
         self.on_hand - self.reserved
     }
 }
 
 /// Why a reservation changes stock. Stored in the journal with the change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Movement {
+#[allow(
+    dead_code,
+    reason = "the statements that reserve and sell write their names"
+)]
+pub(crate) enum Movement {
     Reserved,
     Released,
     Expired,
@@ -32,7 +36,7 @@ pub enum Movement {
 }
 
 impl Movement {
-    pub const fn as_str(self) -> &'static str {
+    pub(crate) const fn as_str(self) -> &'static str {
         match self {
             Self::Reserved => "RESERVED",
             Self::Released => "RELEASED",
@@ -44,7 +48,7 @@ impl Movement {
     }
 
     /// The change of `on_hand` per unit.
-    pub const fn on_hand_sign(self) -> i64 {
+    pub(crate) const fn on_hand_sign(self) -> i64 {
         match self {
             Self::Reserved | Self::Released | Self::Expired => 0,
             Self::Committed | Self::SoldAfterExpiry => -1,
@@ -53,7 +57,7 @@ impl Movement {
     }
 
     /// The change of `reserved` per unit.
-    pub const fn reserved_sign(self) -> i64 {
+    pub(crate) const fn reserved_sign(self) -> i64 {
         match self {
             Self::Reserved => 1,
             Self::Released | Self::Expired | Self::Committed => -1,
@@ -65,17 +69,17 @@ impl Movement {
 
 /// An adjustment of `on_hand`: not 0, and at most [`Delta::MAX`] up or down.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Delta(i64);
+pub(crate) struct Delta(i64);
 
 /// The adjustment is 0 or out of range.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("must be -{0} to {0}, and not 0", Delta::MAX)]
-pub struct InvalidDelta;
+pub(crate) struct InvalidDelta;
 
 impl Delta {
-    pub const MAX: i64 = 1_000_000_000;
+    pub(crate) const MAX: i64 = 1_000_000_000;
 
-    pub fn parse(number: i64) -> Result<Self, InvalidDelta> {
+    pub(crate) fn parse(number: i64) -> Result<Self, InvalidDelta> {
         if number != 0 && (-Self::MAX..=Self::MAX).contains(&number) {
             Ok(Self(number))
         } else {
@@ -83,14 +87,14 @@ impl Delta {
         }
     }
 
-    pub const fn get(self) -> i64 {
+    pub(crate) const fn get(self) -> i64 {
         self.0
     }
 }
 
 /// A delivery, a loss or a correction of stock.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Adjustment {
+pub(crate) struct Adjustment {
     pub id: AdjustmentId,
     pub sku: Sku,
     pub delta: Delta,

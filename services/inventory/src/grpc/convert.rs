@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use tercet_contracts::current::{
+use tercet_contracts::{
     inventory::v1 as pb,
     saga::v1::{CommandContext, Direction},
 };
@@ -90,7 +90,7 @@ fn basket(lines: Vec<pb::StockLine>, violations: &mut FieldViolations) -> Option
     }
 }
 
-pub fn commit_reservation(
+pub(crate) fn commit_reservation(
     call: &Request<pb::CommitReservationRequest>,
 ) -> Result<(CommandKey, ReservationId), Status> {
     let request = call.get_ref();
@@ -162,20 +162,22 @@ pub(super) fn restock_lines(
     complete(key.zip(command), violations)
 }
 
-pub fn get_reservation(request: &pb::GetReservationRequest) -> Result<ReservationId, Status> {
+pub(crate) fn get_reservation(
+    request: &pb::GetReservationRequest,
+) -> Result<ReservationId, Status> {
     let mut violations = FieldViolations::default();
     let id = reservation_id(&request.reservation_id, &mut violations);
     complete(id, violations)
 }
 
-pub fn get_stock(request: &pb::GetStockRequest) -> Result<Sku, Status> {
+pub(crate) fn get_stock(request: &pb::GetStockRequest) -> Result<Sku, Status> {
     let mut violations = FieldViolations::default();
     let sku = violations.take("sku", Sku::parse(&request.sku));
     complete(sku, violations)
 }
 
 /// The last SKU of the previous page, and the page size.
-pub fn list_stock(request: &pb::ListStockRequest) -> Result<(Option<Sku>, u32), Status> {
+pub(crate) fn list_stock(request: &pb::ListStockRequest) -> Result<(Option<Sku>, u32), Status> {
     let mut violations = FieldViolations::default();
     let size = page_token::size(request.page_size, PAGE_DEFAULT, PAGE_MAX);
     let size = violations.take("page_size", size);
@@ -184,7 +186,7 @@ pub fn list_stock(request: &pb::ListStockRequest) -> Result<(Option<Sku>, u32), 
     complete(after.zip(size), violations)
 }
 
-pub fn adjust_stock(request: &pb::AdjustStockRequest) -> Result<Adjustment, Status> {
+pub(crate) fn adjust_stock(request: &pb::AdjustStockRequest) -> Result<Adjustment, Status> {
     let mut violations = FieldViolations::default();
     let sku = violations.take("sku", Sku::parse(&request.sku));
     let delta = violations.take("on_hand_delta", Delta::parse(request.on_hand_delta));
@@ -206,14 +208,14 @@ pub fn adjust_stock(request: &pb::AdjustStockRequest) -> Result<Adjustment, Stat
     complete(parsed, violations)
 }
 
-pub fn shard_stock(request: &pb::ShardStockRequest) -> Result<(Sku, ShardCount), Status> {
+pub(crate) fn shard_stock(request: &pb::ShardStockRequest) -> Result<(Sku, ShardCount), Status> {
     let mut violations = FieldViolations::default();
     let sku = violations.take("sku", Sku::parse(&request.sku));
     let shards = violations.take("shards", ShardCount::parse(request.shards));
     complete(sku.zip(shards), violations)
 }
 
-pub fn reservation(reservation: Reservation) -> pb::Reservation {
+pub(crate) fn reservation(reservation: Reservation) -> pb::Reservation {
     pb::Reservation {
         reservation_id: reservation.id.to_string(),
         order_id: reservation.order_id.to_string(),
@@ -244,7 +246,7 @@ fn state(state: State) -> pb::reservation::State {
     }
 }
 
-pub fn stock(level: &StockLevel) -> pb::Stock {
+pub(crate) fn stock(level: &StockLevel) -> pb::Stock {
     pb::Stock {
         sku: level.sku.to_string(),
         on_hand: level.on_hand,
@@ -257,7 +259,7 @@ pub fn stock(level: &StockLevel) -> pb::Stock {
     }
 }
 
-pub fn stock_page(levels: &[StockLevel], more: bool) -> pb::ListStockResponse {
+pub(crate) fn stock_page(levels: &[StockLevel], more: bool) -> pb::ListStockResponse {
     let last = levels.last().filter(|_| more);
     pb::ListStockResponse {
         stock: levels.iter().map(stock).collect(),

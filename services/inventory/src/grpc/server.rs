@@ -1,7 +1,7 @@
 //! One short function per RPC: parse the request, call the use case, build the response.
 
 use tercet_admin::{OperatorAction, accepts_restored, reason_with_override};
-use tercet_contracts::current::inventory::v1::{
+use tercet_contracts::inventory::v1::{
     self as pb, inventory_service_server::InventoryService, restock_service_server::RestockService,
 };
 use tercet_inventory_model::recovery::RECOVERY_METADATA;

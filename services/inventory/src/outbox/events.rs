@@ -2,7 +2,7 @@
 //!
 //! No message sets `occurred_at`: the outbox does that, from the database's clock.
 
-use tercet_contracts::{current::events::v1 as pb, message};
+use tercet_contracts::events::v1 as pb;
 use tercet_inventory_model::MODEL;
 use tercet_participant::protocol::to_json;
 use tercet_participant::{Error, Event};
@@ -35,51 +35,54 @@ fn body(event: &ReservationEvent) -> Result<(String, serde_json::Value), serde_j
     let reservation_id = event.reservation_id.to_string();
     let order_id = event.order_id.to_string();
     match &event.kind {
-        EventKind::Reserved { lines, expires_at } => to_json(&message!(pb::StockReserved {
+        EventKind::Reserved { lines, expires_at } => to_json(&pb::StockReserved {
             reservation_id,
             order_id,
             lines: lines.iter().map(line).collect(),
             expire_time: Some((*expires_at).into()),
-        })),
-        EventKind::ReservationRefused { missing_lines } => {
-            to_json(&message!(pb::ReservationRefused {
-                reservation_id,
-                order_id,
-                reason: "OUT_OF_STOCK".to_owned(),
-                missing_lines: missing_lines.iter().map(missing_line).collect(),
-            }))
-        }
-        EventKind::Committed { after_expiry } => to_json(&message!(pb::ReservationCommitted {
+            ..Default::default()
+        }),
+        EventKind::ReservationRefused { missing_lines } => to_json(&pb::ReservationRefused {
+            reservation_id,
+            order_id,
+            reason: "OUT_OF_STOCK".to_owned(),
+            missing_lines: missing_lines.iter().map(missing_line).collect(),
+            ..Default::default()
+        }),
+        EventKind::Committed { after_expiry } => to_json(&pb::ReservationCommitted {
             reservation_id,
             order_id,
             after_expiry: *after_expiry,
-        })),
+            ..Default::default()
+        }),
         EventKind::CommitRefused { missing_lines } => {
             commit_refused(event, RESERVATION_EXPIRED, missing_lines)
         }
         EventKind::NotReserved => commit_refused(event, NOT_RESERVED, &[]),
-        EventKind::Released { changed } => to_json(&message!(pb::ReservationReleased {
+        EventKind::Released { changed } => to_json(&pb::ReservationReleased {
             reservation_id,
             order_id,
             changed: *changed,
-        })),
-        EventKind::Expired => to_json(&message!(pb::ReservationExpired {
+            ..Default::default()
+        }),
+        EventKind::Expired => to_json(&pb::ReservationExpired {
             reservation_id,
             order_id,
-        })),
-        EventKind::Returned { changed } => to_json(&message!(pb::StockReturned {
+            ..Default::default()
+        }),
+        EventKind::Returned { changed } => to_json(&pb::StockReturned {
             reservation_id,
             order_id,
             changed: *changed,
-        })),
-        EventKind::LinesRestocked { lines, is_sellable } => {
-            to_json(&message!(pb::LinesRestocked {
-                reservation_id,
-                order_id,
-                lines: lines.iter().map(line).collect(),
-                unsellable: !*is_sellable,
-            }))
-        }
+            ..Default::default()
+        }),
+        EventKind::LinesRestocked { lines, is_sellable } => to_json(&pb::LinesRestocked {
+            reservation_id,
+            order_id,
+            lines: lines.iter().map(line).collect(),
+            unsellable: !*is_sellable,
+            ..Default::default()
+        }),
     }
 }
 
@@ -88,25 +91,26 @@ fn commit_refused(
     reason: &str,
     missing_lines: &[MissingLine],
 ) -> Result<(String, serde_json::Value), serde_json::Error> {
-    to_json(&message!(pb::CommitRefused {
+    to_json(&pb::CommitRefused {
         reservation_id: event.reservation_id.to_string(),
         order_id: event.order_id.to_string(),
         reason: reason.to_owned(),
         missing_lines: missing_lines.iter().map(missing_line).collect(),
-    }))
+        ..Default::default()
+    })
 }
 
 fn line(line: &Line) -> pb::StockLine {
-    message!(pb::StockLine {
+    pb::StockLine {
         sku: line.sku.to_string(),
         quantity: line.quantity.get(),
-    })
+    }
 }
 
 fn missing_line(line: &MissingLine) -> pb::MissingLine {
-    message!(pb::MissingLine {
+    pb::MissingLine {
         sku: line.sku.to_string(),
         requested: line.requested,
         available: line.available,
-    })
+    }
 }

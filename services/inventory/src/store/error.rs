@@ -2,7 +2,7 @@ use crate::domain::ReservationId;
 
 /// Why a store function failed. Transient, except for data errors.
 #[derive(Debug, thiserror::Error)]
-pub enum StoreError {
+pub(crate) enum StoreError {
     #[error("database error")]
     Database(#[from] sqlx::Error),
     #[error("command guard error")]
@@ -29,7 +29,7 @@ pub enum StoreError {
 }
 
 impl StoreError {
-    pub fn is_transient(&self) -> bool {
+    pub(crate) fn is_transient(&self) -> bool {
         match self {
             Self::Database(error) => tercet_service_kit::database::is_transient(error),
             Self::Guard(error) => error.is_transient(),

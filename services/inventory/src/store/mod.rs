@@ -1,8 +1,8 @@
 //! SQL, as functions over the caller's connection: the use case owns the transaction.
 
 mod error;
-pub mod reservations;
-pub mod shards;
+pub(crate) mod reservations;
+pub(crate) mod shards;
 
 // An order's path ends here. The other subjects have folders.
 pub(crate) mod back_office {
@@ -11,4 +11,4 @@ pub(crate) mod back_office {
     pub(crate) mod stock;
 }
 
-pub use error::StoreError;
+pub(crate) use error::StoreError;

@@ -12,7 +12,7 @@ use sqlx::{PgConnection, Row as _};
 use tercet_model::is_server_checked;
 use uuid::Uuid;
 
-pub use self::change::{Change, change};
+pub(crate) use self::change::{Change, change};
 use self::row::{missing, reservation};
 pub(crate) use self::{
     after_sale::restock,
@@ -45,7 +45,7 @@ macro_rules! select {
 
 /// Who may change a reservation. The guards do not store its id.
 #[derive(Debug, Clone, Copy)]
-pub enum Owner {
+pub(crate) enum Owner {
     /// The saga that made it. A reservation of another saga is refused.
     Saga(Uuid),
     /// The order, for the saga that cancels it after it was confirmed.
@@ -56,7 +56,7 @@ pub enum Owner {
 /// reservations, stock. Returns them in the order of `wanted`. One that is wanted twice is returned once.
 ///
 /// The rows are returned as they are after the wait for the locks; their lines never change.
-pub async fn lock(
+pub(crate) async fn lock(
     conn: &mut PgConnection,
     wanted: &[(ReservationId, Owner)],
 ) -> Result<Vec<Option<Reservation>>, StoreError> {
@@ -89,7 +89,7 @@ pub async fn lock(
 }
 
 /// Loads a reservation with its lines.
-pub async fn find(
+pub(crate) async fn find(
     conn: &mut PgConnection,
     id: ReservationId,
 ) -> Result<Option<Reservation>, StoreError> {
@@ -106,7 +106,7 @@ pub async fn find(
 ///
 /// Both columns are computed from `locked`, which has the rows as they are after the wait for their locks. From the
 /// table, PostgreSQL would first build the new row from the version before the wait, which may violate the CHECK.
-pub async fn commit_expired(
+pub(crate) async fn commit_expired(
     conn: &mut PgConnection,
     id: ReservationId,
 ) -> Result<Vec<MissingLine>, StoreError> {
@@ -155,7 +155,7 @@ pub async fn commit_expired(
 }
 
 /// Inserts RELEASED reservations without lines: their undos arrived before their commands.
-pub async fn insert_tombstones(
+pub(crate) async fn insert_tombstones(
     conn: &mut PgConnection,
     undone: &[(ReservationId, OrderId, Uuid)],
 ) -> Result<(), StoreError> {
@@ -197,7 +197,7 @@ pub(crate) fn oldest_expired(interval: std::time::Duration) -> String {
 }
 
 /// Locks expired reservations, the oldest first. Skips those that another transaction has locked.
-pub async fn claim_expired(
+pub(crate) async fn claim_expired(
     conn: &mut PgConnection,
     limit: i64,
 ) -> Result<Vec<Reservation>, StoreError> {

@@ -16,7 +16,10 @@ use crate::domain::{ShardCount, Sku};
 
 /// Whether one of these SKUs has more than one shard. Call it after their rows are locked: the snapshot
 /// of the statement that waited for the lock may be older than the shards.
-pub async fn is_any_sharded(conn: &mut PgConnection, skus: &[&str]) -> Result<bool, StoreError> {
+pub(crate) async fn is_any_sharded(
+    conn: &mut PgConnection,
+    skus: &[&str],
+) -> Result<bool, StoreError> {
     Ok(
         sqlx::query_scalar("SELECT EXISTS (SELECT FROM stock WHERE sku = ANY($1) AND shard > 0)")
             .bind(skus)
@@ -26,7 +29,7 @@ pub async fn is_any_sharded(conn: &mut PgConnection, skus: &[&str]) -> Result<bo
 }
 
 /// Locks all shards of these SKUs, and moves their available stock to shard 0.
-pub async fn gather(conn: &mut PgConnection, skus: &[&str]) -> Result<(), StoreError> {
+pub(crate) async fn gather(conn: &mut PgConnection, skus: &[&str]) -> Result<(), StoreError> {
     lock_first(conn, skus).await?;
     gather_locked(conn, skus).await
 }
@@ -50,13 +53,13 @@ pub(crate) async fn gather_locked(
 }
 
 /// Distributes the available stock evenly over all open shards.
-pub async fn distribute(conn: &mut PgConnection, skus: &[&str]) -> Result<(), StoreError> {
+pub(crate) async fn distribute(conn: &mut PgConnection, skus: &[&str]) -> Result<(), StoreError> {
     move_available(conn, skus, true).await
 }
 
 /// Opens and closes shards until the SKU has `count` open ones. Closed shards are not deleted: they may
 /// contain reserved stock.
-pub async fn set_count(
+pub(crate) async fn set_count(
     conn: &mut PgConnection,
     sku: &Sku,
     count: ShardCount,

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, process::ExitCode, time::Duration};
 
 use clap::Parser as _;
-use tercet_contracts::current::{
+use tercet_contracts::{
     inventory::v1::{self as pb, inventory_service_client::InventoryServiceClient},
     saga::v1::{CommandAck, CommandContext, Direction, command_ack::State},
 };
@@ -183,7 +183,7 @@ async fn command_publishes_its_outcome_on_the_topic() {
     ] {
         assert_eq!(header(name), value, "{name}");
     }
-    let event: tercet_contracts::current::events::v1::StockReserved =
+    let event: tercet_contracts::events::v1::StockReserved =
         serde_json::from_slice(&record.payload).unwrap();
     assert_eq!((event.order_id, event.lines.len()), (id, 1));
     assert!(event.occurred_at.is_some() && event.expire_time.is_some());

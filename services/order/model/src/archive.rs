@@ -54,7 +54,6 @@ impl Candidate {
 row! {
     /// The row that stays of an archived order.
     #[derive(Debug, Clone, PartialEq, Eq)]
-    #[non_exhaustive]
     pub struct Tombstone {
         pub order_id: Uuid,
         /// The name of its last [`OrderState`].

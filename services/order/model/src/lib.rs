@@ -3,7 +3,6 @@
 
 pub mod archive;
 pub mod audit;
-mod compat;
 pub mod domain;
 mod model;
 pub mod pause;

@@ -9,8 +9,6 @@ use tercet_saga::{Class, Direction, Status};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-#[doc(hidden)]
-pub use crate::compat::set_refund_failure;
 use crate::{
     OrderState, Service,
     domain::AfterSale,
@@ -26,7 +24,6 @@ use crate::{
 row! {
     /// An order, and the position of its latest saga.
     #[derive(Debug, Clone, Default, PartialEq, Eq)]
-    #[non_exhaustive]
     pub struct Order {
         pub id: Uuid,
         /// As stored; see [`state`](Self::state()).
@@ -73,7 +70,6 @@ row! {
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
-#[non_exhaustive]
 pub struct LiveSaga {
     pub id: Uuid,
     pub version: i64,

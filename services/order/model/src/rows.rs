@@ -91,7 +91,6 @@ impl Order {
 row! {
     /// An order with a claim, parcels or returns; read by its id.
     #[derive(Debug, Clone, PartialEq, Eq)]
-    #[non_exhaustive]
     pub struct Sold {
         pub id: Uuid,
         pub after_sale: AfterSale = tercet_model::json,
@@ -198,7 +197,6 @@ impl Saga {
 row! {
     /// An entry of a saga's log; read by its order's id, in the order of the log.
     #[derive(Debug, Clone, PartialEq, Eq)]
-    #[non_exhaustive]
     pub struct LogEntry {
         pub at: OffsetDateTime,
         /// The name of a [`tercet_saga::Entry`].
@@ -247,12 +245,6 @@ pub async fn inbox_row(
     let row =
         sqlx::query_as("SELECT consumer, received_at FROM inbox_messages WHERE message_id = $1");
     row.bind(event_id).fetch_optional(connection).await
-}
-
-/// The id and the version of every order.
-pub async fn order_versions(connection: &mut PgConnection) -> sqlx::Result<Vec<(Uuid, i64)>> {
-    let versions = sqlx::query_as("SELECT id, version FROM orders");
-    versions.fetch_all(connection).await
 }
 
 /// Every product's SKU in byte order, and whether the product is retired.

@@ -106,7 +106,6 @@ with_services!(services);
 
 /// The names of a service and its default addresses.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct ServiceFacts {
     /// `payment`; also the name of its database.
     pub name: &'static str,

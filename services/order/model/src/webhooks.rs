@@ -5,7 +5,6 @@ use sqlx::PgConnection;
 tercet_model::row! {
     /// An endpoint that the settings name, or have named.
     #[derive(Debug, Clone)]
-    #[non_exhaustive]
     pub struct EndpointState {
         pub name: String,
         /// It has answered 410, and gets no requests until an operator enables it.

@@ -9,7 +9,7 @@ use tercet_saga_postgres::Admission;
 use tokio::sync::Semaphore;
 
 use super::App;
-use crate::layers::error::Error;
+use crate::error::Error;
 
 /// Fewer than the server's default limit of calls in progress, which leaves room for reads, cancels and operators.
 const LOOKUPS_MAX: usize = 192;

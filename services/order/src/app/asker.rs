@@ -7,7 +7,7 @@ use tercet_order_model::pause;
 use tercet_service_kit::clock::{Clock as _, SystemClock};
 
 use super::App;
-use crate::layers::{
+use crate::{
     domain::{Order, OrderId, Party, Refusal},
     error::Error,
 };

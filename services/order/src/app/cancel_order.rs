@@ -17,7 +17,7 @@ use tercet_saga::{Failure, Judgement, Status};
 use tercet_saga_postgres::{FollowUp, admin};
 
 use super::{App, Asker, Response, idempotent};
-use crate::layers::{
+use crate::{
     domain::{CancelReason, Order, OrderId, OrderState, Refusal, SagaId},
     error::Error,
     saga::{self, cancel},
@@ -27,7 +27,7 @@ use crate::layers::{
 const METHOD: &str = "CancelOrder";
 
 #[derive(Clone, Debug)]
-pub struct CancelOrder {
+pub(crate) struct CancelOrder {
     pub order_id: OrderId,
     pub key: Key,
 }

@@ -6,7 +6,7 @@ use tercet_saga_postgres::Engine;
 use tercet_service_kit::client::Peer;
 
 use super::{Consumers, Watchers};
-use crate::layers::saga::Lifetimes;
+use crate::saga::Lifetimes;
 
 #[derive(Debug)]
 pub(crate) struct Context {

@@ -4,7 +4,7 @@ use tercet_order_model::archive::{self, Tombstone};
 use tercet_statements::acquire;
 
 use super::App;
-use crate::layers::{
+use crate::{
     domain::{Order, OrderId},
     error::Error,
     store::orders,

@@ -12,7 +12,7 @@ use tercet_service_kit::access::Caller;
 use tercet_statements::acquire;
 
 use super::App;
-use crate::layers::{domain::Order, error::Error};
+use crate::{domain::Order, error::Error};
 
 /// The scope of all keys if authentication is off. Otherwise each caller has its own. A trigger of migration 34
 /// recognises a `PlaceOrder` that is repeated in another scope.

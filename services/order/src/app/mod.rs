@@ -52,16 +52,16 @@ pub(crate) use after_sale::ship_order::Shipping;
 pub(crate) use asker::Asker;
 pub(crate) use back_office::consumers::Consumers;
 pub(crate) use back_office::list_orders::{ListOrders, OrderPage, split_page};
-pub use back_office::list_products::{ListProducts, ProductPage};
+pub(crate) use back_office::list_products::{ListProducts, ProductPage};
 pub(crate) use back_office::seed_demo::seed_demo;
 pub(crate) use back_office::stock::Available;
-pub use cancel_order::CancelOrder;
+pub(crate) use cancel_order::CancelOrder;
 pub(crate) use context::Context;
 pub(crate) use idempotent::Response;
 pub(crate) use wait_for_order::Until;
-pub use watch_order::{WatchOptions, Watchers};
+pub(crate) use watch_order::{WatchOptions, Watchers};
 
-use crate::layers::error::Error;
+use crate::error::Error;
 use admission::Repeats;
 use place_order::Placer;
 

@@ -24,7 +24,7 @@ use tracing::Span;
 use super::{
     App, Asker, Context, Response, after_sale::replacements, idempotent, place_request::Request,
 };
-use crate::layers::{
+use crate::{
     domain::{Draft, Order},
     error::Error,
     outbox::events,

@@ -6,7 +6,7 @@ use tercet_idempotency::Claim;
 use tracing::Span;
 
 use super::Asker;
-use crate::layers::domain::{Draft, Sku};
+use crate::domain::{Draft, Sku};
 
 pub(super) struct Request {
     pub(super) claim: Claim,

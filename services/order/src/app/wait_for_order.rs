@@ -3,7 +3,7 @@
 use tokio::time::{Instant, timeout_at};
 
 use super::App;
-use crate::layers::domain::{Order, OrderId};
+use crate::domain::{Order, OrderId};
 
 /// A waiting call counts towards the server's limit of 256 calls in progress. The other half is for those that work.
 pub(super) const WAITING_MAX: usize = 128;

@@ -8,11 +8,8 @@
 
 use std::time::Duration;
 
-use tercet_contracts::{
-    current::payment::v1::{
-        GetEndedWaitsRequest, WaitingCommand, payment_service_client::PaymentServiceClient,
-    },
-    message,
+use tercet_contracts::payment::v1::{
+    GetEndedWaitsRequest, WaitingCommand, payment_service_client::PaymentServiceClient,
 };
 use tercet_error_chain::chain;
 use tercet_order_model::saga::{REFUND_PENDING, steps::CHALLENGE_OPEN};
@@ -23,7 +20,7 @@ use tracing::Span;
 use uuid::Uuid;
 
 use super::App;
-use crate::layers::error::Error;
+use crate::error::Error;
 
 const METHOD: &str = "tercet.payment.v1.PaymentService/GetEndedWaits";
 const DEADLINE: Duration = Duration::from_secs(5);
@@ -94,7 +91,7 @@ impl App {
             return Ok(Vec::new());
         };
         let commands = waits.iter().map(waiting_command).collect();
-        let request = message!(GetEndedWaitsRequest { commands });
+        let request = GetEndedWaitsRequest { commands };
         let read = |channel| async {
             PaymentServiceClient::new(channel)
                 .get_ended_waits(peer.request(request.clone(), DEADLINE))
@@ -110,9 +107,9 @@ impl App {
 }
 
 fn waiting_command(wait: &Wait) -> WaitingCommand {
-    message!(WaitingCommand {
+    WaitingCommand {
         saga_id: wait.saga.to_string(),
         command_id: wait.command_id.clone(),
         payment_id: wait.payment.to_string(),
-    })
+    }
 }

@@ -22,7 +22,7 @@ use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
 use super::App;
-use crate::layers::{
+use crate::{
     domain::{Order, OrderId},
     error::Error,
     store,
@@ -36,7 +36,7 @@ const PAUSE_FACTOR: u32 = 5;
 
 /// Limits of watching.
 #[derive(Clone, Copy, Debug)]
-pub struct WatchOptions {
+pub(crate) struct WatchOptions {
     /// Open streams of this process, and so the most orders that one poll reads.
     pub streams_max: usize,
     /// After this time the client must open another stream.
@@ -56,7 +56,7 @@ impl Default for WatchOptions {
 
 /// All streams of this process. Cheap to clone.
 #[derive(Clone, Debug)]
-pub struct Watchers {
+pub(crate) struct Watchers {
     inner: Arc<Inner>,
 }
 
@@ -166,7 +166,7 @@ impl Watch {
 
 impl Watchers {
     /// `shutdown` closes all streams.
-    pub fn new(options: WatchOptions, shutdown: CancellationToken) -> Self {
+    pub(crate) fn new(options: WatchOptions, shutdown: CancellationToken) -> Self {
         Self {
             inner: Arc::new(Inner {
                 options,
@@ -179,7 +179,8 @@ impl Watchers {
     }
 
     /// The number of open streams.
-    pub fn open_streams(&self) -> usize {
+    #[cfg(test)]
+    pub(crate) fn open_streams(&self) -> usize {
         self.inner.options.streams_max - self.inner.streams.available_permits()
     }
 
@@ -206,7 +207,7 @@ impl Watchers {
     }
 
     /// Polls the watched orders until `shutdown`; waits while there are none.
-    pub async fn run(self, pool: PgPool, shutdown: CancellationToken) {
+    pub(crate) async fn run(self, pool: PgPool, shutdown: CancellationToken) {
         let interval = self.inner.options.poll_interval;
         let polling = async {
             let (mut all_at, mut pause) = (Instant::now(), MOVING_POLL_INTERVAL);
@@ -230,7 +231,7 @@ impl Watchers {
     }
 
     /// Reads a watched order as soon as `settled` names it, until `shutdown`. The polls find those that it misses.
-    pub async fn follow(
+    pub(crate) async fn follow(
         self,
         mut settled: broadcast::Receiver<Uuid>,
         pool: PgPool,

@@ -4,7 +4,7 @@ use super::{
     order::{Adjustment, Line},
     violation::Violations,
 };
-use crate::layers::domain::Money;
+use crate::domain::Money;
 
 /// Three for each line.
 const ADJUSTMENTS_MAX: usize = 150;

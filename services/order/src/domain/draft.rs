@@ -14,7 +14,7 @@ use super::{
     reference::customers_reference,
     violation::{Violation, Violations},
 };
-use crate::layers::domain::{
+use crate::domain::{
     Currency, CustomerId, LINES_MAX, Money, OrderId, OrderState, PaymentMethod, Product,
     QUANTITY_MAX, Sku,
 };

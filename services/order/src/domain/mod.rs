@@ -24,4 +24,4 @@ pub(crate) use tercet_order_model::domain::{
     Money, OrderId, OrderState, PaymentId, PaymentMethod, Product, QUANTITY_MAX, Refunds, Remark,
     Replacement, ReservationId, Return, SagaId, Shipment, ShipmentState, Sku, Units,
 };
-pub use violation::Violation;
+pub(crate) use violation::Violation;

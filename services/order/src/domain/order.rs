@@ -154,6 +154,7 @@ impl Order {
         }
     }
 
+    #[cfg(test)]
     pub(crate) fn total(&self) -> Money {
         Money {
             minor: self.total_minor,

@@ -2,7 +2,7 @@
 
 /// An invalid field.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Violation {
+pub(crate) struct Violation {
     /// Path of the field, for example `lines[0].quantity`.
     pub field: String,
     /// The rule, for example "must not be empty".

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde::{Serialize, de::DeserializeOwned};
-use tercet_contracts::{IDEMPOTENCY_KEY, current::order::v1 as pb};
+use tercet_contracts::{IDEMPOTENCY_KEY, order::v1 as pb};
 use tercet_grpc_status::FieldViolations;
 use tercet_idempotency::Key;
 use tercet_money::card::{check_no_secret, check_reference};
@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use tonic::{Request, Status, metadata::MetadataMap};
 
 use super::{ownership, status};
-use crate::layers::{
+use crate::{
     app::{CancelOrder, ListOrders, ListProducts},
     domain::{
         Adjustment, CustomerId, Draft, OrderId, OrderState, SagaId, Violation, customers_reference,
@@ -183,7 +183,7 @@ pub(crate) fn state(number: i32) -> Option<OrderState> {
         pb::order::State::Confirmed => Some(OrderState::Confirmed),
         pb::order::State::Cancelling => Some(OrderState::Cancelling),
         pb::order::State::Cancelled => Some(OrderState::Cancelled),
-        _ => None,
+        pb::order::State::Unspecified => None,
     }
 }
 

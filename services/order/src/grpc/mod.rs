@@ -19,4 +19,4 @@ pub(crate) mod back_office {
     pub(crate) mod webhooks;
 }
 
-pub use server::Orders;
+pub(crate) use server::Orders;

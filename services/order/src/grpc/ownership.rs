@@ -6,14 +6,14 @@ use tercet_admin::{OperatorAction, accepts_restored, reason_with_override};
 use tercet_contracts::{
     ERRORS,
     access::{SERVICE, STAFF, WAREHOUSE},
-    current::order::v1 as pb,
+    order::v1 as pb,
 };
 use tercet_grpc_status::{Code, Problem};
 use tercet_order_model::RESTRICT_CUSTOMERS_VARIABLE;
 use tercet_service_kit::{access::Caller, server::PERMISSION_DENIED};
 use tonic::{Status, metadata::MetadataMap};
 
-use crate::layers::{
+use crate::{
     app::{App, Asker},
     domain::{Order, OrderId},
     error::Error,

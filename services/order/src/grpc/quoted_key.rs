@@ -5,7 +5,7 @@ use tercet_idempotency::Key;
 use tonic::metadata::MetadataMap;
 
 use super::convert::idempotency_key;
-use crate::layers::error::Error;
+use crate::error::Error;
 
 /// Removes the quotes from the call's key. They stay if `is_stored` finds the key with them, as an earlier release has
 /// stored it. Otherwise the repeat of a call to that release would take effect again.

@@ -1,15 +1,12 @@
 //! Each RPC of `OrderService` converts its request, calls a use case, and converts the result.
 
 use futures::StreamExt as _;
-use tercet_contracts::{
-    current::order::v1::{self as pb, order_service_server::OrderService},
-    message,
-};
+use tercet_contracts::order::v1::{self as pb, order_service_server::OrderService};
 use tercet_idempotency::Key;
 use tonic::{Request, Response, Status, codegen::BoxStream, metadata::MetadataValue};
 
 use super::{after_sale, convert, ownership, quoted_key, status::or_archived, view};
-use crate::layers::{
+use crate::{
     app::{App, Asker, Shipping, Until},
     domain::{Draft, Order, OrderId},
     error::Error,
@@ -19,7 +16,7 @@ use crate::layers::{
 const IDEMPOTENT_REPLAYED: &str = "idempotent-replayed";
 
 #[derive(Clone, Debug)]
-pub struct Orders {
+pub(crate) struct Orders {
     pub(crate) app: App,
 }
 
@@ -39,11 +36,11 @@ impl Orders {
     async fn quote(&self, draft: Draft) -> Result<pb::PlaceOrderResponse, Status> {
         let order = self.app.quote(draft).await?;
         let missing = self.app.missing_lines(&order).await;
-        Ok(message!(pb::PlaceOrderResponse {
+        Ok(pb::PlaceOrderResponse {
             order: Some(redacted(view::quote(&order))),
             in_stock: missing.as_ref().map(Vec::is_empty),
             missing_lines: view::missing_lines(missing.unwrap_or_default()),
-        }))
+        })
     }
 
     async fn has_return(&self, order_id: &str, key: Key) -> Result<bool, Error> {
@@ -94,7 +91,10 @@ impl OrderService for Orders {
         let id = placed.order.id;
         let later = self.app.wait_for_order(id, Until::Challenge, deadline);
         let order = Some(redacted(view::order(later.await.unwrap_or(placed.order))));
-        let response = message!(pb::PlaceOrderResponse { order });
+        let response = pb::PlaceOrderResponse {
+            order,
+            ..Default::default()
+        };
         Ok(with_replayed(response, placed.is_replayed))
     }
 
@@ -112,7 +112,7 @@ impl OrderService for Orders {
             Some(order) => Some(redacted(view::order(order))),
             None => self.current(id).await?,
         };
-        Ok(Response::new(message!(pb::GetOrderResponse { order })))
+        Ok(Response::new(pb::GetOrderResponse { order }))
     }
 
     async fn list_orders(
@@ -126,10 +126,10 @@ impl OrderService for Orders {
         let page = self.app.list_orders(list).await?;
         let (mut orders, next_page_token) = view::page(page, &filter);
         orders.iter_mut().for_each(ownership::redaction());
-        Ok(Response::new(message!(pb::ListOrdersResponse {
+        Ok(Response::new(pb::ListOrdersResponse {
             orders,
-            next_page_token
-        })))
+            next_page_token,
+        }))
     }
 
     async fn cancel_order(
@@ -145,7 +145,7 @@ impl OrderService for Orders {
         let cancelled = self.app.cancel_order(request, asker, lost_saga).await;
         let cancelled = or_archived(&self.app, cancelled).await?;
         let order = Some(redacted(view::order(cancelled.order)));
-        let response = message!(pb::CancelOrderResponse { order });
+        let response = pb::CancelOrderResponse { order };
         Ok(with_replayed(response, cancelled.is_replayed))
     }
 
@@ -160,7 +160,7 @@ impl OrderService for Orders {
         let states = watch.into_stream().map(move |state| {
             let mut order = Some(view::order(state?));
             order.iter_mut().for_each(&redact);
-            Ok(message!(pb::WatchOrderResponse { order }))
+            Ok(pb::WatchOrderResponse { order })
         });
         Ok(Response::new(Box::pin(states)))
     }
@@ -183,11 +183,11 @@ impl OrderService for Orders {
         let order = self.find(&request.get_ref().order_id).await?;
         ownership::check_challenge_reader(&order)?;
         let open = self.app.get_challenge(&order).await?;
-        Ok(Response::new(message!(pb::GetChallengeResponse {
+        Ok(Response::new(pb::GetChallengeResponse {
             client_secret: open.client_secret,
             redirect_url: open.redirect_url,
-            expire_time: open.expire_time
-        })))
+            expire_time: open.expire_time,
+        }))
     }
 
     async fn check_challenge(
@@ -199,9 +199,7 @@ impl OrderService for Orders {
         self.app.check_challenge(&order).await?;
         let later = self.app.wait_for_order(order.id, Until::Finished, deadline);
         let order = Some(redacted(view::order(later.await.unwrap_or(order))));
-        Ok(Response::new(message!(pb::CheckChallengeResponse {
-            order
-        })))
+        Ok(Response::new(pb::CheckChallengeResponse { order }))
     }
 
     async fn list_waiting_orders(
@@ -217,10 +215,10 @@ impl OrderService for Orders {
         let page = self.app.list_waiting(list).await?;
         let (mut orders, next_page_token) = view::page(page, &filter);
         orders.iter_mut().for_each(ownership::redaction());
-        Ok(Response::new(message!(pb::ListWaitingOrdersResponse {
+        Ok(Response::new(pb::ListWaitingOrdersResponse {
             orders,
-            next_page_token
-        })))
+            next_page_token,
+        }))
     }
 
     async fn claim_order(
@@ -233,7 +231,7 @@ impl OrderService for Orders {
             accepts_withdrawn: request.get_ref().accept_withdrawn,
         };
         let response = self.ship(&request, id, claim).await?;
-        Ok(response.map(|order| message!(pb::ClaimOrderResponse { order })))
+        Ok(response.map(|order| pb::ClaimOrderResponse { order }))
     }
 
     async fn release_claim(
@@ -245,7 +243,7 @@ impl OrderService for Orders {
         let response = self
             .ship(&request, id, Shipping::Release { packer })
             .await?;
-        Ok(response.map(|order| message!(pb::ReleaseClaimResponse { order })))
+        Ok(response.map(|order| pb::ReleaseClaimResponse { order }))
     }
 
     async fn report_shipment(
@@ -254,7 +252,7 @@ impl OrderService for Orders {
     ) -> Result<Response<pb::ReportShipmentResponse>, Status> {
         let (id, report) = after_sale::report(&request)?;
         let response = self.ship(&request, id, Shipping::Report(report)).await?;
-        Ok(response.map(|order| message!(pb::ReportShipmentResponse { order })))
+        Ok(response.map(|order| pb::ReportShipmentResponse { order }))
     }
 
     async fn link_return(
@@ -263,7 +261,7 @@ impl OrderService for Orders {
     ) -> Result<Response<pb::LinkReturnResponse>, Status> {
         let (id, link) = after_sale::link(request.get_ref())?;
         let response = self.ship(&request, id, Shipping::Link(link)).await?;
-        Ok(response.map(|order| message!(pb::LinkReturnResponse { order })))
+        Ok(response.map(|order| pb::LinkReturnResponse { order }))
     }
 
     async fn return_lines(
@@ -280,10 +278,10 @@ impl OrderService for Orders {
         ownership::check(&self.app, id).await?;
         let taken = self.app.return_lines(id, request, asker).await;
         let (taken, replayed) = or_archived(&self.app, taken).await?;
-        let response = message!(pb::ReturnLinesResponse {
+        let response = pb::ReturnLinesResponse {
             order: self.current(id).await?,
-            order_return: Some(after_sale::order_return(&taken))
-        });
+            order_return: Some(after_sale::order_return(&taken)),
+        };
         Ok(with_replayed(response, replayed))
     }
 }

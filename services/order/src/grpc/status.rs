@@ -9,7 +9,7 @@ use tercet_saga_postgres::protocol::admin::{self, Why};
 use tercet_service_kit::server::{OVERLOADED, PERMISSION_DENIED, internal, unavailable};
 use tonic::Status;
 
-use crate::layers::{
+use crate::{
     app::App,
     domain::{OrderId, Refusal, TotalMismatch, Violation},
     error::{BulkJobError, DeadLetterError, Error, SagaError},

@@ -1,11 +1,11 @@
 //! Orders and products: app response → protobuf.
 
 use prost::Message as _;
-use tercet_contracts::{current::order::v1 as pb, message};
+use tercet_contracts::order::v1 as pb;
 use tercet_service_kit::{page_token::TimePosition, server::MESSAGE_BYTES_MAX};
 
 use super::convert::{PRODUCTS_FILTER, next_page_token};
-use crate::layers::{
+use crate::{
     app::{Available, OrderPage, ProductPage},
     domain::{Adjustment, CancelReason, Line, MissingLine, NO_CARD, Order, OrderState, Product},
 };
@@ -70,7 +70,7 @@ fn requested(order: &Order) -> pb::Order {
         card => card,
     };
     let replaces_order_id = order.replaces_order_id.map(|id| id.to_string());
-    message!(pb::Order {
+    pb::Order {
         customer_id: order.customer_id.as_str().to_owned(),
         currency: order.currency.to_string(),
         total_minor: order.total_minor,
@@ -80,17 +80,18 @@ fn requested(order: &Order) -> pb::Order {
         reference: order.reference.clone(),
         customer_present: order.customer_present,
         replaces_order_id: replaces_order_id.unwrap_or_default(),
-    })
+        ..Default::default()
+    }
 }
 
 fn adjustment(adjustment: &Adjustment) -> pb::Adjustment {
     let kind = pb::adjustment::Kind::from_str_name(&format!("KIND_{}", adjustment.kind));
-    message!(pb::Adjustment {
+    pb::Adjustment {
         kind: kind.unwrap_or_default().into(),
         name: adjustment.name.clone(),
         amount_minor: adjustment.amount_minor,
         sku: adjustment.sku.clone(),
-    })
+    }
 }
 
 pub(crate) fn product_page(
@@ -98,10 +99,10 @@ pub(crate) fn product_page(
     available: Option<&Available>,
 ) -> pb::ListProductsResponse {
     let products = page.products.into_iter();
-    message!(pb::ListProductsResponse {
+    pb::ListProductsResponse {
         next_page_token: next_page_token(PRODUCTS_FILTER, page.next.as_ref()),
         products: products.map(|listed| product(listed, available)).collect(),
-    })
+    }
 }
 
 fn state(state: OrderState) -> pb::order::State {
@@ -114,39 +115,38 @@ fn state(state: OrderState) -> pb::order::State {
 }
 
 fn line(line: &Line) -> pb::OrderLine {
-    message!(pb::OrderLine {
+    pb::OrderLine {
         sku: line.sku.to_string(),
         quantity: line.quantity,
         unit_price_minor: line.unit_price_minor,
         name: line.name.clone(),
-    })
+        ..Default::default()
+    }
 }
 
 fn cancel_reason(reason: CancelReason) -> pb::CancelReason {
-    message!(pb::CancelReason {
+    pb::CancelReason {
         reason: reason.reason,
         message: reason.message,
         missing_lines: missing_lines(reason.missing_lines),
-    })
+    }
 }
 
 pub(super) fn missing_lines(lines: Vec<MissingLine>) -> Vec<pb::MissingLine> {
-    let lines = lines.into_iter().map(|line| {
-        message!(pb::MissingLine {
-            sku: line.sku.to_string(),
-            requested: line.requested,
-            available: line.available,
-        })
+    let lines = lines.into_iter().map(|line| pb::MissingLine {
+        sku: line.sku.to_string(),
+        requested: line.requested,
+        available: line.available,
     });
     lines.collect()
 }
 
 fn product(product: Product, available: Option<&Available>) -> pb::Product {
-    message!(pb::Product {
+    pb::Product {
         in_stock: available.map(|available| available.of(&product.sku) > 0),
         sku: product.sku.to_string(),
         name: product.name,
         currency: product.unit_price.currency.to_string(),
         unit_price_minor: product.unit_price.minor,
-    })
+    }
 }

@@ -6,18 +6,17 @@ use prost::Name;
 use serde::Serialize;
 use tercet_contracts::{
     command::{CORRELATION_ID_HEADER, SAGA_ID_HEADER},
-    current::events::v1 as pb,
-    message,
+    events::v1 as pb,
 };
 use tercet_outbox::NewEvent;
 use tercet_telemetry::spans;
 use uuid::Uuid;
 
-use crate::layers::domain::{CancelReason, EventId, Order};
+use crate::domain::{CancelReason, EventId, Order};
 
 pub(crate) fn placed(order: &Order, topic: &str) -> serde_json::Result<NewEvent> {
     let replaces_order_id = order.replaces_order_id.map(|id| id.to_string());
-    let event = message!(pb::OrderPlaced {
+    let event = pb::OrderPlaced {
         order_id: order.id.to_string(),
         reference: order.published_reference(),
         customer_id: order.customer_id.as_str().to_owned(),
@@ -27,12 +26,13 @@ pub(crate) fn placed(order: &Order, topic: &str) -> serde_json::Result<NewEvent>
         adjustments: adjustments(order),
         customer_present: order.customer_present,
         replaces_order_id: replaces_order_id.unwrap_or_default(),
-    });
+        ..Default::default()
+    };
     new_event(order, topic, &event)
 }
 
 pub(crate) fn confirmed(order: &Order, topic: &str) -> serde_json::Result<NewEvent> {
-    let event = message!(pb::OrderConfirmed {
+    let event = pb::OrderConfirmed {
         order_id: order.id.to_string(),
         reference: order.published_reference(),
         payment_id: order.payment_id.to_string(),
@@ -42,38 +42,36 @@ pub(crate) fn confirmed(order: &Order, topic: &str) -> serde_json::Result<NewEve
         total_minor: order.total_minor,
         lines: priced_lines(order),
         adjustments: adjustments(order),
-    });
+        ..Default::default()
+    };
     once(order, order.id.uuid(), topic, &event)
 }
 
 fn priced_lines(order: &Order) -> Vec<pb::PricedLine> {
-    let lines = order.lines.iter().map(|line| {
-        message!(pb::PricedLine {
-            sku: line.sku.to_string(),
-            quantity: line.quantity,
-            unit_price_minor: line.unit_price_minor,
-        })
+    let lines = order.lines.iter().map(|line| pb::PricedLine {
+        sku: line.sku.to_string(),
+        quantity: line.quantity,
+        unit_price_minor: line.unit_price_minor,
     });
     lines.collect()
 }
 
 fn adjustments(order: &Order) -> Vec<pb::Adjustment> {
-    let adjustments = order.adjustments.iter().map(|adjustment| {
-        message!(pb::Adjustment {
-            kind: adjustment.kind.clone(),
-            name: adjustment.name.clone(),
-            amount_minor: adjustment.amount_minor,
-            sku: adjustment.sku.clone(),
-        })
+    let adjustments = order.adjustments.iter().map(|adjustment| pb::Adjustment {
+        kind: adjustment.kind.clone(),
+        name: adjustment.name.clone(),
+        amount_minor: adjustment.amount_minor,
+        sku: adjustment.sku.clone(),
     });
     adjustments.collect()
 }
 
 pub(crate) fn cancelling(order: &Order, topic: &str) -> serde_json::Result<NewEvent> {
-    let event = message!(pb::OrderCancelling {
+    let event = pb::OrderCancelling {
         order_id: order.id.to_string(),
         reference: order.published_reference(),
-    });
+        ..Default::default()
+    };
     once(order, order.latest_saga_id().uuid(), topic, &event)
 }
 
@@ -83,11 +81,12 @@ pub(crate) fn cancel_refused(
     reason: String,
     topic: &str,
 ) -> serde_json::Result<NewEvent> {
-    let event = message!(pb::OrderCancelRefused {
+    let event = pb::OrderCancelRefused {
         order_id: order.id.to_string(),
         reference: order.published_reference(),
         reason,
-    });
+        ..Default::default()
+    };
     once(order, order.latest_saga_id().uuid(), topic, &event)
 }
 
@@ -96,20 +95,19 @@ pub(crate) fn cancelled(
     reason: &CancelReason,
     topic: &str,
 ) -> serde_json::Result<NewEvent> {
-    let missing_lines = reason.missing_lines.iter().map(|line| {
-        message!(pb::MissingLine {
-            sku: line.sku.to_string(),
-            requested: line.requested,
-            available: line.available,
-        })
+    let missing_lines = reason.missing_lines.iter().map(|line| pb::MissingLine {
+        sku: line.sku.to_string(),
+        requested: line.requested,
+        available: line.available,
     });
-    let event = message!(pb::OrderCancelled {
+    let event = pb::OrderCancelled {
         order_id: order.id.to_string(),
         reference: order.published_reference(),
         reason: reason.reason.clone(),
         message: reason.message.clone(),
         missing_lines: missing_lines.collect(),
-    });
+        ..Default::default()
+    };
     once(order, order.id.uuid(), topic, &event)
 }
 
@@ -123,17 +121,19 @@ pub(crate) fn refund_failure(
     let order_id = order.id.to_string();
     let reference = order.published_reference();
     let Some(reason) = order.refund_failure.clone() else {
-        let event = message!(pb::OrderRefundResolved {
+        let event = pb::OrderRefundResolved {
             order_id,
-            reference
-        });
+            reference,
+            ..Default::default()
+        };
         return once(order, cause, topic, &event);
     };
-    let event = message!(pb::OrderRefundFailed {
+    let event = pb::OrderRefundFailed {
         order_id,
         reference,
-        reason
-    });
+        reason,
+        ..Default::default()
+    };
     once(order, cause, topic, &event)
 }
 
@@ -142,12 +142,13 @@ pub(crate) fn payment_withdrawn(
     cause: Uuid,
     topic: &str,
 ) -> serde_json::Result<NewEvent> {
-    let event = message!(pb::OrderPaymentWithdrawn {
+    let event = pb::OrderPaymentWithdrawn {
         order_id: order.id.to_string(),
         reference: order.published_reference(),
         withdrawn_minor: order.after_sale.unaccounted_minor(),
         currency: order.currency.to_string(),
-    });
+        ..Default::default()
+    };
     once(order, cause, topic, &event)
 }
 
@@ -157,12 +158,13 @@ pub(crate) fn stuck(
     reason: &str,
     topic: &str,
 ) -> serde_json::Result<NewEvent> {
-    let event = message!(pb::OrderStuck {
+    let event = pb::OrderStuck {
         order_id: order.id.to_string(),
         reference: order.published_reference(),
         step: step.to_owned(),
         reason: reason.to_owned(),
-    });
+        ..Default::default()
+    };
     new_event(order, topic, &event)
 }
 

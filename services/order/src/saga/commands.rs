@@ -5,16 +5,13 @@
 use std::time::Duration;
 
 use tercet_contracts::{
-    current::{
-        events::v1 as events,
-        inventory::v1::{
-            self as inventory, inventory_service_client::InventoryServiceClient,
-            restock_service_client::RestockServiceClient,
-        },
-        payment::v1::{self as payment, payment_service_client::PaymentServiceClient},
-        saga::v1::CommandContext,
+    events::v1 as events,
+    inventory::v1::{
+        self as inventory, inventory_service_client::InventoryServiceClient,
+        restock_service_client::RestockServiceClient,
     },
-    message,
+    payment::v1::{self as payment, payment_service_client::PaymentServiceClient},
+    saga::v1::CommandContext,
 };
 use tercet_order_model::saga::steps::{
     CAPTURE_PAYMENT, CHALLENGE_OPEN, CHARGE_PAYMENT, COMMIT_STOCK, HOLD_PAYMENT, REFUND_PAYMENT,

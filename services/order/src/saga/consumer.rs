@@ -13,13 +13,13 @@ use super::{
 
 /// Applies each outcome to its saga, and each report of a payment to its order.
 #[derive(Clone, Debug)]
-pub struct Outcomes {
+pub(crate) struct Outcomes {
     engine: Engine,
     pub(crate) reports: PaymentReports,
 }
 
 impl Outcomes {
-    pub fn new(engine: Engine, reports: PaymentReports) -> Self {
+    pub(crate) fn new(engine: Engine, reports: PaymentReports) -> Self {
         Self { engine, reports }
     }
 }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use tercet_order_model::saga::{StepInfo, budgets};
 use tercet_saga::{Saga, Step};
 
-use crate::layers::domain::{
+use crate::domain::{
     CancelReason, Currency, Order, OrderId, PaymentId, PaymentMethod, ReservationId, Return, Sku,
     Units,
 };

@@ -15,7 +15,7 @@ use super::{
     after_sale::returns::ReturnLines, cancel::CancelOrder, participants::Services,
     place::PlaceOrder,
 };
-use crate::layers::{
+use crate::{
     domain::{Order, OrderId},
     error::Error,
     store::BATCH_CONNECTIONS,

@@ -14,7 +14,7 @@ use super::{
     after_sale::balance::{self, tell_original},
     data::Local,
 };
-use crate::layers::{
+use crate::{
     domain::{CancelReason, Change, Order, OrderId, OrderState, SagaId},
     error::Error,
     outbox::{after_sale, events},

@@ -25,8 +25,8 @@ pub(crate) mod disputes {
     pub(crate) mod payment_reports;
 }
 
-pub use consumer::Outcomes;
-pub(crate) use data::{Lifetimes, Local, Placing, Purchase, Returning};
-pub use disputes::payment_reports::PaymentReports;
+pub(crate) use consumer::Outcomes;
+pub(crate) use data::{Lifetimes, Placing, Returning};
+pub(crate) use disputes::payment_reports::PaymentReports;
 pub(crate) use engine::{engine_builder, in_current_trace, link_to_placing};
 pub(crate) use participants::Services;

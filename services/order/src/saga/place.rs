@@ -71,10 +71,8 @@ impl Saga for PlaceOrder {
             kind::PLACE_FREE
         } else if placing.customer_present {
             kind::PLACE_WITH_HOLD
-        } else if placing.reference.is_empty() {
-            kind::PLACE_ORDER
         } else {
-            kind::PLACE_WITH_REFERENCE
+            kind::PLACE_ORDER
         }
     }
 

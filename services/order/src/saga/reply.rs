@@ -1,11 +1,11 @@
 //! What a participant's event means to a saga. The table in `commands.rs` says which event is which reply.
 
 use serde_json::json;
-use tercet_contracts::current::events::v1 as pb;
+use tercet_contracts::events::v1 as pb;
 use tercet_order_model::domain::InvalidText;
 use tercet_saga::{Failure, Notice, Verdict};
 
-use crate::layers::domain::{CancelReason, MissingLine, Sku};
+use crate::domain::{CancelReason, MissingLine, Sku};
 
 /// The key in a failure's detail.
 const MISSING_LINES: &str = "missing_lines";

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use serde::Deserialize;
-use tercet_contracts::current::events::v1 as pb;
+use tercet_contracts::events::v1 as pb;
 use tercet_saga::Direction;
 use tercet_saga_postgres::{OutcomeEvent, ReadError};
 use time::OffsetDateTime;

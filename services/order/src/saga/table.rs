@@ -2,12 +2,12 @@
 
 use futures::future::BoxFuture;
 use prost::Name;
-use tercet_contracts::current::saga::v1::CommandAck;
+use tercet_contracts::saga::v1::CommandAck;
 use tercet_saga::Direction;
 use tonic::{Request, Status, transport::Channel};
 
 use super::reply::Reply;
-use crate::layers::error::BoxError;
+use crate::error::BoxError;
 
 /// The steps that send a command, and its replies.
 pub(crate) struct Row {
@@ -82,7 +82,8 @@ macro_rules! commands {
             pub(crate) fn rpc(&self, context: CommandContext, bytes_max: usize) -> Rpc {
                 match self {$(
                     Self::$command($data) => {
-                        let message = message!($package::$request { context: Some(context), $($field: $value,)* });
+                        #[allow(clippy::needless_update, reason = "only some requests have optional fields")]
+                        let message = $package::$request { context: Some(context), $($field: $value,)* ..Default::default() };
                         let send = move |channel: Channel, request: Request<()>| -> Acking {
                             let mut client = $client::new(channel)
                                 .max_decoding_message_size(bytes_max)

@@ -9,15 +9,16 @@ use tercet_saga_postgres::OutcomeEvent;
 use uuid::Uuid;
 
 use super::{
-    Placing, Purchase, Returning,
+    Placing, Returning,
     after_sale::returns::ReturnLines,
     cancel::CancelOrder,
     commands::TABLE,
+    data::Purchase,
     place::PlaceOrder,
     reply::Reply,
     reply_check::{granted_ttl, is_known, read},
 };
-use crate::layers::domain::{Currency, PaymentMethod, Sku};
+use crate::domain::{Currency, PaymentMethod, Sku};
 
 /// What databases have stored, by kind and version. One is added for each new version, and none changes.
 const HASHES: &[(&str, u32, &str)] = &[
@@ -216,7 +217,7 @@ fn assert_is_kept<S: Saga>(stored: &Value) {
 
 #[test]
 fn data_that_releases_have_stored_is_read_and_written_again() {
-    let mut missing = Vec::from_iter(kinds().iter().copied());
+    let mut missing = kinds();
     for line in STORED.lines() {
         let saga: Value = line.parse().unwrap();
         let (kind, data) = (saga["kind"].as_str().unwrap(), &saga["data"]);

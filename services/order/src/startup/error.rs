@@ -4,7 +4,7 @@ use tercet_connect::Invalid;
 use tercet_saga::DefinitionError;
 use tercet_service_kit::database;
 
-use crate::layers::error::Error;
+use crate::error::Error;
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum StartError {

@@ -20,14 +20,13 @@ use tercet_service_kit::{
 pub(crate) use error::StartError;
 
 use crate::{
-    MIGRATOR, inbox,
-    layers::{
-        app::{self, App, Context},
-        error::Error,
-        outbox::SOURCE,
-        saga::{Outcomes, PaymentReports, Services},
-        settings::Settings,
-    },
+    MIGRATOR,
+    app::{self, App, Context},
+    error::Error,
+    inbox,
+    outbox::SOURCE,
+    saga::{Outcomes, PaymentReports, Services},
+    settings::Settings,
 };
 
 /// Binds the addresses, waits for the database and starts all tasks. `None` after `--migrate=only`, or if

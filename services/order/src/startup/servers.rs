@@ -3,17 +3,15 @@
 use tercet_contracts::{
     ERRORS, FILE_DESCRIPTOR_SET, IDEMPOTENCY_KEY, ORDER_EVENTS,
     access::METHODS,
-    current::{
-        bulk::v1::bulk_job_service_server::BulkJobServiceServer,
-        catalogue::v1::catalogue_service_server::CatalogueServiceServer,
-        inbox::v1::inbox_admin_service_server::InboxAdminServiceServer,
-        order::v1::{
-            order_history_service_server::OrderHistoryServiceServer,
-            order_report_service_server::OrderReportServiceServer,
-            order_service_server::OrderServiceServer, webhook_service_server::WebhookServiceServer,
-        },
-        saga::v1::saga_admin_service_server::SagaAdminServiceServer,
+    bulk::v1::bulk_job_service_server::BulkJobServiceServer,
+    catalogue::v1::catalogue_service_server::CatalogueServiceServer,
+    inbox::v1::inbox_admin_service_server::InboxAdminServiceServer,
+    order::v1::{
+        order_history_service_server::OrderHistoryServiceServer,
+        order_report_service_server::OrderReportServiceServer,
+        order_service_server::OrderServiceServer, webhook_service_server::WebhookServiceServer,
     },
+    saga::v1::saga_admin_service_server::SagaAdminServiceServer,
 };
 use tercet_order_model::MODEL;
 use tercet_saga_postgres::protocol::admin::SagaAdmin;
@@ -23,7 +21,7 @@ use tercet_service_kit::{
 };
 
 use super::error::StartError;
-use crate::layers::{
+use crate::{
     app::{App, back_office::webhooks::Webhooks},
     gateway::back_office::webhooks::PACKAGE,
     grpc::{

@@ -10,7 +10,7 @@ use tercet_saga_postgres::{Engine, EngineOptions, Overloaded};
 use tercet_service_kit::{client::Peer, startup::Startup};
 
 use super::error::StartError;
-use crate::layers::{
+use crate::{
     app::{
         App, WatchOptions, Watchers,
         back_office::{history::HistoryProjector, webhooks::Webhooks},

@@ -8,7 +8,7 @@ use sqlx::{
     query::Query,
 };
 
-use crate::layers::{
+use crate::{
     domain::{Currency, Money, Product, Sku},
     error::Error,
 };

@@ -1,9 +1,6 @@
 //! Acks of commands: DECIDED, repeated and rejected ones.
 
-use tercet_contracts::{
-    current::{events::v1 as events, order::v1::order::State},
-    message,
-};
+use tercet_contracts::{events::v1 as events, order::v1::order::State};
 use tercet_testbed::eventually;
 use tonic::Status;
 
@@ -42,15 +39,16 @@ async fn lost_outcome_arrives_with_the_ack_of_the_resent_command() {
     let fixture = Fixture::new().await;
     let order = fixture.placed_order().await;
     // The command was ACCEPTED and its outcome was lost. The next ack is DECIDED.
-    let missing = message!(events::MissingLine {
+    let missing = events::MissingLine {
         sku: "MUG-STONE".to_owned(),
         requested: 1,
         available: 0,
-    });
-    let refused = message!(events::ReservationRefused {
+    };
+    let refused = events::ReservationRefused {
         reason: "OUT_OF_STOCK".to_owned(),
         missing_lines: vec![missing],
-    });
+        ..Default::default()
+    };
     let refused = FakeAck::decided(&refused);
     fixture.fakes.respond("reserve-stock:forward", refused);
     let cancelled = eventually("the order is cancelled", WITHIN, async || {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tercet_contracts::current::{
+use tercet_contracts::{
     bulk::v1::{
         self as pb,
         bulk_job::{Action, State},

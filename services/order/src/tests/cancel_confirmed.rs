@@ -4,12 +4,9 @@ use std::collections::BTreeSet;
 
 use futures::future::join_all;
 use tercet_contracts::{
-    current::{
-        events::v1 as events,
-        order::v1::{Order, order::State},
-        saga::v1::{self as saga, Wish, close_saga_request::OrderEnd},
-    },
-    message,
+    events::v1 as events,
+    order::v1::{Order, order::State},
+    saga::v1::{self as saga, Wish, close_saga_request::OrderEnd},
 };
 use tercet_testbed::eventually;
 use tonic::Code;
@@ -39,9 +36,10 @@ impl Fixture {
     }
 
     async fn refuse_refund(&self, order: &Order) -> Order {
-        let refused = message!(events::RefundRefused {
+        let refused = events::RefundRefused {
             reason: "CHARGE_DISPUTED".to_owned(),
-        });
+            ..Default::default()
+        };
         self.deliver(order, REFUND_PAYMENT, &refused).await;
         self.service.get(&order.order_id).await
     }
@@ -160,7 +158,7 @@ async fn stuck_cancel_can_only_be_closed_with_its_order_cancelled() {
         let saga_id = saga_id.clone();
         let found = sagas
             .clone()
-            .get_saga(message!(saga::GetSagaRequest { saga_id }))
+            .get_saga(saga::GetSagaRequest { saga_id })
             .await;
         Some(Wish {
             actor: "ann".to_owned(),
@@ -168,10 +166,10 @@ async fn stuck_cancel_can_only_be_closed_with_its_order_cancelled() {
             expected_version: found.unwrap().into_inner().saga.unwrap().version,
         })
     };
-    let request = message!(saga::TurnBackSagaRequest {
+    let request = saga::TurnBackSagaRequest {
         saga_id: saga_id.clone(),
         wish: wish().await,
-    });
+    };
     let refused = error(sagas.clone().turn_back_saga(request).await);
     assert_eq!(refused.reason, "SAGA_PAST_PIVOT");
 
@@ -180,11 +178,12 @@ async fn stuck_cancel_can_only_be_closed_with_its_order_cancelled() {
         .execute(fixture.database.pool())
         .await
         .unwrap();
-    let mut request = message!(saga::CloseSagaRequest {
+    let mut request = saga::CloseSagaRequest {
         saga_id: saga_id.clone(),
         wish: wish().await,
         order_end: OrderEnd::Confirmed.into(),
-    });
+        ..Default::default()
+    };
     let refused = error(sagas.clone().close_saga(request.clone()).await);
     assert_eq!(refused.reason, "SAGA_STATE");
     let now = fixture.service.get(&order.order_id).await;

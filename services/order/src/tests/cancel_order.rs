@@ -1,9 +1,6 @@
 use tercet_contracts::{
-    current::{
-        events::v1 as events,
-        order::v1::{self as pb, order::State},
-    },
-    message,
+    events::v1 as events,
+    order::v1::{self as pb, order::State},
 };
 use tonic::Code;
 use uuid::Uuid;
@@ -48,7 +45,10 @@ async fn order_is_cancelled_once_compensation_completes() {
     // A repeated cancel returns the current order, during and after the compensation.
     let again = fixture.service.cancel(&order.order_id, &fresh_key()).await;
     assert!(!is_replayed(&again.unwrap()));
-    let released = message!(events::ReservationReleased { changed: true });
+    let released = events::ReservationReleased {
+        changed: true,
+        ..Default::default()
+    };
     fixture
         .deliver(&order, "reserve-stock:backward", &released)
         .await;
@@ -82,9 +82,10 @@ async fn cancel_is_refused_while_stock_is_being_committed() {
     assert_eq!(fixture.count(keys).await, 0);
 
     // Once the stock could not be committed, the same key works.
-    let refused = message!(events::CommitRefused {
+    let refused = events::CommitRefused {
         reason: "HOLD_EXPIRED".to_owned(),
-    });
+        ..Default::default()
+    };
     fixture
         .deliver(&order, "commit-stock:forward", &refused)
         .await;
@@ -114,9 +115,9 @@ async fn ten_concurrent_cancels_start_one_compensation() {
 #[tokio::test]
 async fn invalid_cancels_are_rejected() {
     let fixture = Fixture::new().await;
-    let request = message!(pb::CancelOrderRequest {
+    let request = pb::CancelOrderRequest {
         order_id: "7".to_owned(),
-    });
+    };
     let refused = error(fixture.service.orders.clone().cancel_order(request).await);
     assert_eq!(fields(&refused), ["idempotency-key", "order_id"]);
 

@@ -1,13 +1,13 @@
 //! Dead letters: list them, show one, redrive one.
 
-use tercet_contracts::current::{events::v1 as events, inbox::v1 as pb, order::v1::Order};
+use tercet_contracts::{events::v1 as events, inbox::v1 as pb, order::v1::Order};
 use tercet_inbox::Envelope;
 use tonic::Code;
 
 use super::fixture::{Fixture, error, fields, outcome};
 
 /// Inserts a dead letter as if an older version of the service had not understood the message.
-pub async fn insert_dead_letter(fixture: &Fixture, message: &Envelope) -> i64 {
+pub(crate) async fn insert_dead_letter(fixture: &Fixture, message: &Envelope) -> i64 {
     sqlx::query_scalar(
         "INSERT INTO dead_letters
              (consumer, topic, partition, kafka_offset, message_id, payload, headers, error)
@@ -22,7 +22,7 @@ pub async fn insert_dead_letter(fixture: &Fixture, message: &Envelope) -> i64 {
     .unwrap()
 }
 
-pub fn reserved(order: &Order) -> Envelope {
+pub(crate) fn reserved(order: &Order) -> Envelope {
     let event = events::StockReserved::default();
     outcome(order, "reserve-stock:forward", &event)
 }

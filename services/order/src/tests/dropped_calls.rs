@@ -8,9 +8,7 @@ use std::{
 
 use futures::{StreamExt as _, future::join_all, stream};
 use sqlx::PgPool;
-use tercet_contracts::current::order::v1::{
-    PlaceOrderResponse, order_service_client::OrderServiceClient,
-};
+use tercet_contracts::order::v1::{PlaceOrderResponse, order_service_client::OrderServiceClient};
 use tercet_grpc_status::{Code, is_transient};
 use tercet_service_kit::{
     database::{PoolSettings, connect},

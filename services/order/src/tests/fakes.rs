@@ -10,20 +10,17 @@ use std::{
 use prost::{Message, Name};
 use serde::Serialize;
 use tercet_contracts::{
-    current::{
-        events::v1 as events,
-        inventory::v1::{
-            self as inventory,
-            inventory_service_server::{InventoryService, InventoryServiceServer},
-            restock_service_server::{RestockService, RestockServiceServer},
-        },
-        payment::v1::{
-            self as payment,
-            payment_service_server::{PaymentService, PaymentServiceServer},
-        },
-        saga::v1::{CommandAck, CommandContext, DecidedOutcome, command_ack::State},
+    events::v1 as events,
+    inventory::v1::{
+        self as inventory,
+        inventory_service_server::{InventoryService, InventoryServiceServer},
+        restock_service_server::{RestockService, RestockServiceServer},
     },
-    message,
+    payment::v1::{
+        self as payment,
+        payment_service_server::{PaymentService, PaymentServiceServer},
+    },
+    saga::v1::{CommandAck, CommandContext, DecidedOutcome, command_ack::State},
 };
 use tercet_order_model::{
     Service,
@@ -55,13 +52,13 @@ fn success_of(step: &str) -> Event {
 
 /// An event as it is sent.
 #[derive(Clone)]
-pub struct Event {
+pub(crate) struct Event {
     pub event_type: String,
     pub payload: String,
 }
 
 impl Event {
-    pub fn of<E: Name + Serialize>(event: &E) -> Self {
+    pub(crate) fn of<E: Name + Serialize>(event: &E) -> Self {
         Self {
             event_type: E::full_name(),
             payload: serde_json::to_string(event).unwrap(),
@@ -70,7 +67,7 @@ impl Event {
 }
 
 /// A step that a participant does.
-pub struct RemoteStep {
+pub(crate) struct RemoteStep {
     pub name: &'static str,
     pub service: Service,
     /// For example `reserve-stock:forward`.
@@ -80,7 +77,7 @@ pub struct RemoteStep {
 
 impl RemoteStep {
     /// Those of one kind of saga, in the order in which they run.
-    pub fn of_saga(kind: &str) -> Vec<Self> {
+    pub(crate) fn of_saga(kind: &str) -> Vec<Self> {
         StepInfo::all()
             .iter()
             .filter(|step| step.saga == kind && step.service.is_participant())
@@ -94,26 +91,26 @@ impl RemoteStep {
     }
 
     /// Those that place an order.
-    pub fn placing() -> Vec<Self> {
+    pub(crate) fn placing() -> Vec<Self> {
         Self::of_saga(kind::PLACE_ORDER)
     }
 
     /// Those that place an order, after the one with this name.
-    pub fn after(name: &str) -> Vec<Self> {
+    pub(crate) fn after(name: &str) -> Vec<Self> {
         let mut steps = Self::placing();
         let at = steps.iter().position(|step| step.name == name).unwrap();
         steps.split_off(at + 1)
     }
 
     /// The one whose success confirms the order.
-    pub fn last() -> Self {
+    pub(crate) fn last() -> Self {
         Self::placing().pop().unwrap()
     }
 }
 
 /// All participants, on one port.
 #[derive(Clone, Default)]
-pub struct Fakes {
+pub(crate) struct Fakes {
     inner: Arc<Mutex<Inner>>,
 }
 
@@ -124,7 +121,7 @@ struct Inner {
 }
 
 #[derive(Clone, Debug)]
-pub struct Received {
+pub(crate) struct Received {
     pub context: CommandContext,
     pub has_deadline: bool,
     encoded: Vec<u8>,
@@ -132,26 +129,26 @@ pub struct Received {
 
 impl Received {
     /// The whole command. `T` is the request of its RPC.
-    pub fn request<T: Message + Default>(&self) -> T {
+    pub(crate) fn request<T: Message + Default>(&self) -> T {
         T::decode(self.encoded.as_slice()).unwrap()
     }
 }
 
 /// How a command is acked. By default it is ACCEPTED, and no outcome follows.
 #[derive(Clone)]
-pub enum FakeAck {
+pub(crate) enum FakeAck {
     Decided(Event),
     Error(Status),
 }
 
 impl FakeAck {
-    pub fn decided<E: Name + Serialize>(event: &E) -> Self {
+    pub(crate) fn decided<E: Name + Serialize>(event: &E) -> Self {
         Self::Decided(Event::of(event))
     }
 }
 
 impl Fakes {
-    pub async fn start() -> (Self, SocketAddr) {
+    pub(crate) async fn start() -> (Self, SocketAddr) {
         let fakes = Self::default();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
@@ -165,13 +162,13 @@ impl Fakes {
     }
 
     /// Sets the ack of `command`, for example `reserve-stock:forward`, for all sagas.
-    pub fn respond(&self, command: &str, ack: FakeAck) {
+    pub(crate) fn respond(&self, command: &str, ack: FakeAck) {
         let mut inner = self.inner.lock().unwrap();
         inner.acks.insert(command.to_owned(), ack);
     }
 
     /// Waits for a command of this saga, for example `reserve-stock:forward`.
-    pub async fn wait_for(&self, saga_id: &str, command: &str) -> Received {
+    pub(crate) async fn wait_for(&self, saga_id: &str, command: &str) -> Received {
         let id = format!("{saga_id}:{command}");
         eventually(&format!("command {id}"), WITHIN, async || {
             let received = self.received();
@@ -180,7 +177,7 @@ impl Fakes {
         .await
     }
 
-    pub fn received(&self) -> Vec<Received> {
+    pub(crate) fn received(&self) -> Vec<Received> {
         self.inner.lock().unwrap().received.clone()
     }
 
@@ -212,7 +209,7 @@ impl Fakes {
 }
 
 /// The same for every ack of a command, because a command has one outcome.
-pub fn decided_id(command_id: &str) -> Uuid {
+pub(crate) fn decided_id(command_id: &str) -> Uuid {
     Uuid::new_v5(&Uuid::NAMESPACE_OID, command_id.as_bytes())
 }
 
@@ -235,7 +232,8 @@ macro_rules! command {
     ($self:ident, $request:ident, $($response:ident)::+) => {{
         let context = $request.get_ref().context.clone();
         let ack = $self.ack(&$request, context)?;
-        Ok(Response::new(message!($($response)::+ { ack })))
+        #[allow(clippy::needless_update, reason = "only some responses have further fields")]
+        Ok(Response::new($($response)::+ { ack, ..Default::default() }))
     }};
 }
 

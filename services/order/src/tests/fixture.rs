@@ -7,12 +7,9 @@ use prost::Name;
 use serde::Serialize;
 use sqlx::PgPool;
 use tercet_contracts::{
-    current::{
-        inbox::v1::inbox_admin_service_client::InboxAdminServiceClient,
-        order::v1::{self as pb, order::State, order_service_client::OrderServiceClient},
-        saga::v1::saga_admin_service_client::SagaAdminServiceClient,
-    },
-    message,
+    inbox::v1::inbox_admin_service_client::InboxAdminServiceClient,
+    order::v1::{self as pb, order::State, order_service_client::OrderServiceClient},
+    saga::v1::saga_admin_service_client::SagaAdminServiceClient,
 };
 use tercet_grpc_status::{Decoded, decode, is_transient};
 use tercet_inbox::{Envelope, HandleError, Handled, Handler};
@@ -34,20 +31,18 @@ use uuid::Uuid;
 use super::fakes::{Event, Fakes, RemoteStep};
 use crate::{
     MIGRATOR,
-    layers::{
-        app::{self, App, Consumers, Context, WatchOptions, back_office::webhooks::Webhooks},
-        saga::{self, Outcomes, PaymentReports, Services},
-        settings::Settings,
-    },
+    app::{self, App, Consumers, Context, WatchOptions, back_office::webhooks::Webhooks},
+    saga::{self, Outcomes, PaymentReports, Services},
+    settings::Settings,
     startup::{servers, workers},
 };
 
 /// Long enough for a busy machine.
-pub const WITHIN: Duration = Duration::from_mins(1);
-pub const TOPIC: &str = "tercet.order.events.v1";
+pub(crate) const WITHIN: Duration = Duration::from_mins(1);
+pub(crate) const TOPIC: &str = "tercet.order.events.v1";
 
 /// A service, its database and its fake participants.
-pub struct Fixture {
+pub(crate) struct Fixture {
     /// Connected as the superuser; the service connects as the restricted role.
     pub database: TestDatabase,
     pub service: Instance,
@@ -57,7 +52,7 @@ pub struct Fixture {
 
 /// The way in which the timers of sagas fire.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Timers {
+pub(crate) enum Timers {
     /// The test, because a resent command changes the saga's version.
     Manual,
     /// The engine, as in production.
@@ -65,7 +60,7 @@ pub enum Timers {
 }
 
 /// One instance of the service.
-pub struct Instance {
+pub(crate) struct Instance {
     pub app: App,
     pub orders: OrderServiceClient<Channel>,
     pub sagas: SagaAdminServiceClient<Channel>,
@@ -77,11 +72,11 @@ pub struct Instance {
 }
 
 impl Fixture {
-    pub async fn new() -> Self {
+    pub(crate) async fn new() -> Self {
         Self::with(WatchOptions::default()).await
     }
 
-    pub async fn with(watch: WatchOptions) -> Self {
+    pub(crate) async fn with(watch: WatchOptions) -> Self {
         let database = TestDatabase::migrated("order", &MIGRATOR).await;
         let (fakes, address) = Fakes::start().await;
         let fakes_url = format!("http://{address}");
@@ -97,31 +92,31 @@ impl Fixture {
     }
 
     /// Shares the database with the first instance.
-    pub async fn second_instance(&self) -> Instance {
+    pub(crate) async fn second_instance(&self) -> Instance {
         let pool = self.database.pool_as("order_service").await;
         let watch = WatchOptions::default();
         Instance::start(pool, &self.fakes_url, watch, Timers::Manual).await
     }
 
     /// Stops the first instance and starts one with this pool and automatic timers.
-    pub async fn replace_service(&self, pool: PgPool) -> Instance {
+    pub(crate) async fn replace_service(&self, pool: PgPool) -> Instance {
         self.service.shutdown.begin();
         let watch = WatchOptions::default();
         Instance::start(pool, &self.fakes_url, watch, Timers::Automatic).await
     }
 
     /// Fires the timers that are due.
-    pub async fn fire_timers(&self) {
+    pub(crate) async fn fire_timers(&self) {
         self.service.app.engine.fire_due_timers().await.unwrap();
     }
 
     /// A placed order whose first command has arrived.
-    pub async fn placed_order(&self) -> pb::Order {
+    pub(crate) async fn placed_order(&self) -> pb::Order {
         self.order_at(RemoteStep::placing()[0].name).await
     }
 
     /// An order whose saga has sent the command of the step with this name.
-    pub async fn order_at(&self, name: &str) -> pb::Order {
+    pub(crate) async fn order_at(&self, name: &str) -> pb::Order {
         let steps = RemoteStep::placing();
         let key = fresh_key();
         let order = answered(|| self.service.place(&key)).await.unwrap();
@@ -136,7 +131,7 @@ impl Fixture {
         panic!("no participant does a step {name}");
     }
 
-    pub async fn confirmed_order(&self) -> pb::Order {
+    pub(crate) async fn confirmed_order(&self) -> pb::Order {
         let last = RemoteStep::last();
         let order = self.order_at(last.name).await;
         self.succeed(&order, &last).await;
@@ -149,22 +144,27 @@ impl Fixture {
     }
 
     /// Handles the outcome of a command as if it came by Kafka.
-    pub async fn deliver<E: Name + Serialize>(&self, order: &pb::Order, command: &str, event: &E) {
+    pub(crate) async fn deliver<E: Name + Serialize>(
+        &self,
+        order: &pb::Order,
+        command: &str,
+        event: &E,
+    ) {
         let handled = self.handle(outcome(order, command, event)).await;
         assert_eq!(handled.unwrap(), Handled::Done);
     }
 
     /// Handles the successful outcome of a step as if it came by Kafka.
-    pub async fn succeed(&self, order: &pb::Order, step: &RemoteStep) {
+    pub(crate) async fn succeed(&self, order: &pb::Order, step: &RemoteStep) {
         let handled = self.handle(success(order, step)).await;
         assert_eq!(handled.unwrap(), Handled::Done, "{}", step.name);
     }
 
-    pub async fn handle(&self, envelope: Envelope) -> Result<Handled, HandleError> {
+    pub(crate) async fn handle(&self, envelope: Envelope) -> Result<Handled, HandleError> {
         self.service.outcomes.handle(envelope).await
     }
 
-    pub async fn count(&self, query: &'static str) -> i64 {
+    pub(crate) async fn count(&self, query: &'static str) -> i64 {
         sqlx::query_scalar(query)
             .fetch_one(self.database.pool())
             .await
@@ -172,7 +172,7 @@ impl Fixture {
     }
 
     /// Short names of the order's events, by version.
-    pub async fn events(&self, order: &pb::Order) -> Vec<String> {
+    pub(crate) async fn events(&self, order: &pb::Order) -> Vec<String> {
         let types: Vec<String> = sqlx::query_scalar(
             "SELECT event_type FROM outbox_events WHERE aggregate_type = 'order'
                 AND aggregate_id = $1 AND topic = $2 ORDER BY aggregate_version",
@@ -190,7 +190,7 @@ impl Fixture {
 }
 
 impl Instance {
-    pub async fn start(
+    pub(crate) async fn start(
         pool: PgPool,
         participants: &str,
         watch: WatchOptions,
@@ -222,25 +222,28 @@ impl Instance {
     }
 
     /// Returns when all tasks have finished.
-    pub async fn stop(&mut self) {
+    pub(crate) async fn stop(&mut self) {
         self.shutdown.begin();
         (&mut self.running).await.unwrap().unwrap();
     }
 
-    pub fn channel(&self) -> Channel {
+    pub(crate) fn channel(&self) -> Channel {
         client::channel(&self.url).unwrap()
     }
 
     /// With a connection of its own.
-    pub fn new_client(&self) -> OrderServiceClient<Channel> {
+    pub(crate) fn new_client(&self) -> OrderServiceClient<Channel> {
         OrderServiceClient::new(self.channel())
     }
 
-    pub async fn place(&self, key: &str) -> Result<Response<pb::PlaceOrderResponse>, Status> {
+    pub(crate) async fn place(
+        &self,
+        key: &str,
+    ) -> Result<Response<pb::PlaceOrderResponse>, Status> {
         self.place_as(a_basket(), key).await
     }
 
-    pub async fn place_as(
+    pub(crate) async fn place_as(
         &self,
         basket: pb::PlaceOrderRequest,
         key: &str,
@@ -248,26 +251,27 @@ impl Instance {
         self.orders.clone().place_order(keyed(basket, key)).await
     }
 
-    pub async fn cancel(
+    pub(crate) async fn cancel(
         &self,
         order_id: &str,
         key: &str,
     ) -> Result<Response<pb::CancelOrderResponse>, Status> {
-        let request = message!(pb::CancelOrderRequest {
+        let request = pb::CancelOrderRequest {
             order_id: order_id.to_owned(),
-        });
+        };
         self.orders.clone().cancel_order(keyed(request, key)).await
     }
 
-    pub async fn get(&self, order_id: &str) -> pb::Order {
-        let request = message!(pb::GetOrderRequest {
+    pub(crate) async fn get(&self, order_id: &str) -> pb::Order {
+        let request = pb::GetOrderRequest {
             order_id: order_id.to_owned(),
-        });
+            ..Default::default()
+        };
         let call = async || self.orders.clone().get_order(request.clone()).await;
         answered(call).await.unwrap().order.unwrap()
     }
 
-    pub async fn wait_for_state(&self, order_id: &str, state: State) -> pb::Order {
+    pub(crate) async fn wait_for_state(&self, order_id: &str, state: State) -> pb::Order {
         eventually(&format!("{order_id} in {state:?}"), WITHIN, async || {
             let order = self.get(order_id).await;
             (order.state() == state).then_some(order)
@@ -335,7 +339,7 @@ fn start_app(
 }
 
 /// The answer to an idempotent call. A real service may reject any call on a busy machine, so those are repeated.
-pub async fn answered<T, F>(call: impl FnMut() -> F) -> Result<T, Status>
+pub(crate) async fn answered<T, F>(call: impl FnMut() -> F) -> Result<T, Status>
 where
     F: Future<Output = Result<Response<T>, Status>>,
 {
@@ -343,58 +347,64 @@ where
     answer.await.map(Response::into_inner)
 }
 
-pub fn a_basket() -> pb::PlaceOrderRequest {
-    message!(pb::PlaceOrderRequest {
+pub(crate) fn a_basket() -> pb::PlaceOrderRequest {
+    pb::PlaceOrderRequest {
         customer_id: "ann".to_owned(),
         currency: "EUR".to_owned(),
         payment_method: "pm_card_visa".to_owned(),
         lines: vec![line("TEA-GREEN-100G", 2), line("MUG-STONE", 1)],
-    })
+        ..Default::default()
+    }
 }
 
-pub fn line(sku: &str, quantity: i64) -> pb::OrderLine {
-    message!(pb::OrderLine {
+pub(crate) fn line(sku: &str, quantity: i64) -> pb::OrderLine {
+    pb::OrderLine {
         sku: sku.to_owned(),
         quantity,
-    })
+        ..Default::default()
+    }
 }
 
-pub fn fresh_key() -> String {
+pub(crate) fn fresh_key() -> String {
     Uuid::now_v7().to_string()
 }
 
-pub fn keyed<T>(message: T, key: &str) -> Request<T> {
+pub(crate) fn keyed<T>(message: T, key: &str) -> Request<T> {
     let mut request = Request::new(message);
     let metadata = request.metadata_mut();
     metadata.insert("idempotency-key", key.parse().unwrap());
     request
 }
 
-pub fn is_replayed<T>(response: &Response<T>) -> bool {
+pub(crate) fn is_replayed<T>(response: &Response<T>) -> bool {
     response
         .metadata()
         .get("idempotent-replayed")
         .is_some_and(|value| value == "true")
 }
 
-pub fn error<T: std::fmt::Debug>(result: Result<T, Status>) -> Decoded {
+pub(crate) fn error<T: std::fmt::Debug>(result: Result<T, Status>) -> Decoded {
     let decoded = decode(&result.unwrap_err());
     assert_eq!(decoded.domain, "tercet.dev");
     decoded
 }
 
-pub fn fields(error: &Decoded) -> Vec<&str> {
+pub(crate) fn fields(error: &Decoded) -> Vec<&str> {
     let violations = error.violations.iter();
     violations.map(|it| it.field.as_str()).collect()
 }
 
 /// The Kafka message with an outcome for the order's latest saga.
-pub fn outcome<E: Name + Serialize>(order: &pb::Order, command: &str, event: &E) -> Envelope {
+pub(crate) fn outcome<E: Name + Serialize>(
+    order: &pb::Order,
+    command: &str,
+    event: &E,
+) -> Envelope {
     envelope(order, command, &Event::of(event))
 }
 
 /// The Kafka message with the successful outcome of a step.
-pub fn success(order: &pb::Order, step: &RemoteStep) -> Envelope {
+pub(crate) fn success(order: &pb::Order, step: &RemoteStep) -> Envelope {
     envelope(order, &step.command, &step.success)
 }
 

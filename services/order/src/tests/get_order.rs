@@ -1,4 +1,4 @@
-use tercet_contracts::{current::order::v1 as pb, message};
+use tercet_contracts::order::v1 as pb;
 use tonic::Code;
 use uuid::Uuid;
 
@@ -18,9 +18,10 @@ async fn order_shows_its_stage() {
 async fn unknown_order_is_not_found() {
     let fixture = Fixture::new().await;
     let order_id = Uuid::now_v7().to_string();
-    let request = message!(pb::GetOrderRequest {
+    let request = pb::GetOrderRequest {
         order_id: order_id.clone(),
-    });
+        ..Default::default()
+    };
     let refused = error(fixture.service.orders.clone().get_order(request).await);
     assert_eq!(refused.code, Code::NotFound);
     assert_eq!(refused.reason, "ORDER_NOT_FOUND");
@@ -31,9 +32,10 @@ async fn unknown_order_is_not_found() {
 #[tokio::test]
 async fn order_id_must_be_a_uuid() {
     let fixture = Fixture::new().await;
-    let request = message!(pb::GetOrderRequest {
+    let request = pb::GetOrderRequest {
         order_id: "7".to_owned(),
-    });
+        ..Default::default()
+    };
     let refused = error(fixture.service.orders.clone().get_order(request).await);
     assert_eq!(fields(&refused), ["order_id"]);
 }

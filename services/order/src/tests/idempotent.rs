@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use futures::future::join_all;
 use sqlx::PgPool;
-use tercet_contracts::current::order::v1 as pb;
+use tercet_contracts::order::v1 as pb;
 use tercet_testbed::eventually;
 use tonic::{Code, Response, Status, client::Grpc, codegen::http::uri::PathAndQuery};
 use tonic_prost::ProstCodec;

@@ -1,12 +1,9 @@
 //! Interventions by operators, and their effect on the order.
 
 use tercet_contracts::{
-    current::{
-        events::v1 as events,
-        order::v1::order::State,
-        saga::v1::{self as pb, Wish, close_saga_request::OrderEnd},
-    },
-    message,
+    events::v1 as events,
+    order::v1::order::State,
+    saga::v1::{self as pb, Wish, close_saga_request::OrderEnd},
 };
 use tonic::Code;
 
@@ -16,9 +13,7 @@ impl Fixture {
     async fn saga(&self, id: &str) -> pb::GetSagaResponse {
         let saga_id = id.to_owned();
         let mut sagas = self.service.sagas.clone();
-        let found = sagas
-            .get_saga(message!(pb::GetSagaRequest { saga_id }))
-            .await;
+        let found = sagas.get_saga(pb::GetSagaRequest { saga_id }).await;
         found.unwrap().into_inner()
     }
 
@@ -38,7 +33,7 @@ async fn turn_back_cancels_the_order_without_showing_the_operators_reason() {
     let order = fixture.order_at("charge-payment").await;
     let saga_id = order.saga_id.clone();
     let wish = fixture.wish(&saga_id).await;
-    let request = message!(pb::TurnBackSagaRequest { saga_id, wish });
+    let request = pb::TurnBackSagaRequest { saga_id, wish };
     let mut sagas = fixture.service.sagas.clone();
     let response = sagas.turn_back_saga(request.clone()).await.unwrap();
     let saga = response.into_inner().saga.unwrap();
@@ -89,7 +84,7 @@ async fn turn_back_is_refused_once_the_pivot_was_sent() {
     let order = fixture.order_at("commit-stock").await;
     let saga_id = order.saga_id.clone();
     let wish = fixture.wish(&saga_id).await;
-    let request = message!(pb::TurnBackSagaRequest { saga_id, wish });
+    let request = pb::TurnBackSagaRequest { saga_id, wish };
     let refused = error(fixture.service.sagas.clone().turn_back_saga(request).await);
     let error = (refused.code, &*refused.reason);
     assert_eq!(error, (Code::FailedPrecondition, "SAGA_PAST_PIVOT"));
@@ -102,7 +97,7 @@ async fn retry_resends_the_command_with_a_higher_epoch() {
     let order = fixture.placed_order().await;
     let saga_id = order.saga_id.clone();
     let wish = fixture.wish(&saga_id).await;
-    let request = message!(pb::RetrySagaRequest { saga_id, wish });
+    let request = pb::RetrySagaRequest { saga_id, wish };
     let response = fixture.service.sagas.clone().retry_saga(request).await;
     assert_eq!(response.unwrap().into_inner().saga.unwrap().epoch, 2);
     let log = fixture.saga(&order.saga_id).await.log;
@@ -118,11 +113,12 @@ async fn stuck_saga_is_closed_with_its_order_confirmed_or_cancelled() {
     ] {
         let fixture = Fixture::new().await;
         let order = fixture.order_at("charge-payment").await;
-        let mut request = message!(pb::CloseSagaRequest {
+        let mut request = pb::CloseSagaRequest {
             saga_id: order.saga_id.clone(),
             wish: fixture.wish(&order.saga_id).await,
             order_end: order_end.into(),
-        });
+            ..Default::default()
+        };
         let mut sagas = fixture.service.sagas.clone();
         let early = error(sagas.close_saga(request.clone()).await);
         let error = (early.code, &*early.reason);
@@ -152,7 +148,7 @@ async fn retry_of_an_unknown_definition_version_is_refused() {
         .unwrap();
     let saga_id = order.saga_id.clone();
     let wish = fixture.wish(&saga_id).await;
-    let request = message!(pb::RetrySagaRequest { saga_id, wish });
+    let request = pb::RetrySagaRequest { saga_id, wish };
     let refused = error(fixture.service.sagas.clone().retry_saga(request).await);
     let error = (refused.code, &*refused.reason);
     assert_eq!(error, (Code::FailedPrecondition, "SAGA_UNRUNNABLE"));

@@ -1,4 +1,4 @@
-use tercet_contracts::{current::order::v1 as pb, message};
+use tercet_contracts::order::v1 as pb;
 use tonic::Code;
 
 use super::fixture::{Fixture, a_basket, error, fields, fresh_key};
@@ -42,7 +42,10 @@ async fn orders_are_paged_newest_first() {
         ids.push(place(&fixture, customer).await);
     }
     ids.reverse();
-    let request = message!(pb::ListOrdersRequest { page_size: 2 });
+    let request = pb::ListOrdersRequest {
+        page_size: 2,
+        ..Default::default()
+    };
     let pages = list_all(&fixture, request.clone()).await;
     assert_eq!(pages.iter().map(Vec::len).collect::<Vec<_>>(), [2, 2, 1]);
     assert_eq!(pages.concat(), ids);
@@ -60,21 +63,25 @@ async fn page_token_is_only_valid_for_its_own_request() {
         place(&fixture, "ann").await;
     }
     let mut orders = fixture.service.orders.clone();
-    let request = message!(pb::ListOrdersRequest { page_size: 1 });
+    let request = pb::ListOrdersRequest {
+        page_size: 1,
+        ..Default::default()
+    };
     let token = orders.list_orders(request).await.unwrap();
     let token = token.into_inner().next_page_token;
-    let products_request = message!(pb::ListProductsRequest {
+    let products_request = pb::ListProductsRequest {
         page_size: 1,
         page_token: String::new(),
-    });
+    };
     let foreign = orders.list_products(products_request).await.unwrap();
     let foreign = foreign.into_inner().next_page_token;
     for (page_token, customer_id) in [(&token, "ann"), (&foreign, ""), (&"x".to_owned(), "")] {
-        let request = message!(pb::ListOrdersRequest {
+        let request = pb::ListOrdersRequest {
             page_size: -1,
             page_token: page_token.clone(),
             customer_id: customer_id.to_owned(),
-        });
+            ..Default::default()
+        };
         let refused = error(orders.list_orders(request).await);
         assert_eq!(refused.code, Code::InvalidArgument);
         assert_eq!(fields(&refused), ["page_size", "page_token"]);
@@ -85,10 +92,10 @@ async fn page_token_is_only_valid_for_its_own_request() {
 async fn products_are_paged_by_sku() {
     let fixture = Fixture::new().await;
     let mut orders = fixture.service.orders.clone();
-    let mut request = message!(pb::ListProductsRequest {
+    let mut request = pb::ListProductsRequest {
         page_size: 4,
         page_token: String::new(),
-    });
+    };
     let first = orders.list_products(request.clone()).await.unwrap();
     let first = first.into_inner();
     request.page_token = first.next_page_token;

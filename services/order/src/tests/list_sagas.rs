@@ -1,4 +1,4 @@
-use tercet_contracts::{current::saga::v1 as pb, message};
+use tercet_contracts::saga::v1 as pb;
 use tonic::Code;
 use uuid::Uuid;
 
@@ -11,24 +11,26 @@ async fn sagas_are_found_by_filter_by_own_id_and_by_order_id() {
     let done = fixture.confirmed_order().await;
     let mut sagas = fixture.service.sagas.clone();
 
-    let request = message!(pb::ListSagasRequest {
+    let request = pb::ListSagasRequest {
         status: pb::saga::Status::Running.into(),
-    });
+        ..Default::default()
+    };
     let page = sagas.list_sagas(request).await.unwrap().into_inner();
     let ids: Vec<_> = page.sagas.iter().map(|saga| &saga.saga_id).collect();
     assert_eq!(ids, [&running.saga_id]);
     for (step, found) in [("reserve-stock", 1), ("charge-payment", 0)] {
-        let request = message!(pb::ListSagasRequest {
+        let request = pb::ListSagasRequest {
             step: step.to_owned(),
-        });
+            ..Default::default()
+        };
         let page = sagas.list_sagas(request).await.unwrap().into_inner();
         assert_eq!(page.sagas.len(), found, "{step}");
     }
 
     for saga_id in [&done.saga_id, &done.order_id] {
-        let request = message!(pb::GetSagaRequest {
+        let request = pb::GetSagaRequest {
             saga_id: saga_id.clone(),
-        });
+        };
         let found = sagas.get_saga(request).await.unwrap().into_inner();
         let saga = found.saga.unwrap();
         assert_eq!(saga.status(), pb::saga::Status::Completed);
@@ -49,9 +51,7 @@ async fn log_that_is_cut_says_so() {
         .await
         .unwrap();
     let mut sagas = fixture.service.sagas.clone();
-    let found = sagas
-        .get_saga(message!(pb::GetSagaRequest { saga_id }))
-        .await;
+    let found = sagas.get_saga(pb::GetSagaRequest { saga_id }).await;
     let log = found.unwrap().into_inner().log;
     assert_eq!(
         (&*log[0].entry, &*log[100].entry),
@@ -64,18 +64,19 @@ async fn log_that_is_cut_says_so() {
 async fn invalid_saga_requests_are_rejected() {
     let fixture = Fixture::new().await;
     let mut sagas = fixture.service.sagas.clone();
-    let request = message!(pb::ListSagasRequest {
+    let request = pb::ListSagasRequest {
         status: 99,
         page_size: -1,
         page_token: "x".to_owned(),
         stuck_only: false,
-    });
+        ..Default::default()
+    };
     let refused = error(sagas.list_sagas(request).await);
     assert_eq!(fields(&refused), ["status", "page_size", "page_token"]);
 
-    let request = message!(pb::GetSagaRequest {
+    let request = pb::GetSagaRequest {
         saga_id: Uuid::now_v7().to_string(),
-    });
+    };
     let refused = error(sagas.get_saga(request).await);
     assert_eq!(refused.code, Code::NotFound);
     assert_eq!(refused.reason, "SAGA_NOT_FOUND");
@@ -96,12 +97,13 @@ async fn filtered_sagas_are_paged_without_gaps_or_duplicates() {
         .unwrap();
 
     let mut sagas = fixture.service.sagas.clone();
-    let mut request = message!(pb::ListSagasRequest {
+    let mut request = pb::ListSagasRequest {
         page_size: 2,
         stuck_only: true,
         stuck_reason: "RESTORED".to_owned(),
         step: "reserve-stock".to_owned(),
-    });
+        ..Default::default()
+    };
     let (mut listed, mut sizes) = (Vec::new(), Vec::new());
     loop {
         let page = sagas
@@ -137,10 +139,11 @@ async fn search_pages_oldest_first_and_groups_the_stuck() {
         .unwrap();
     let mut sagas = fixture.service.sagas.clone();
     let mut search = async |change: fn(&mut pb::SagaFilter)| {
-        let mut request = message!(pb::SearchSagasRequest {
+        let mut request = pb::SearchSagasRequest {
             page_size: 1,
             oldest_first: true,
-        });
+            ..Default::default()
+        };
         change(request.filter.get_or_insert_default());
         let mut found = Vec::new();
         loop {

@@ -3,10 +3,7 @@
 use std::collections::BTreeMap;
 
 use futures::future::join_all;
-use tercet_contracts::{
-    current::{events::v1 as events, order::v1::order::State},
-    message,
-};
+use tercet_contracts::{events::v1 as events, order::v1::order::State};
 use tercet_inbox::{HandleError, Handled, Handler as _};
 use tercet_order_model::saga::kind;
 use tercet_saga::{Reply as _, Verdict};
@@ -17,7 +14,7 @@ use super::{
     fakes::{FakeAck, RemoteStep, decided_id},
     fixture::{Fixture, fresh_key, outcome},
 };
-use crate::layers::saga::reply_check;
+use crate::saga::reply_check;
 
 const TRANSITIONS: &str = "SELECT sum(version)::bigint FROM sagas";
 const INBOX_ROWS: &str = "SELECT count(*) FROM inbox_messages";
@@ -71,9 +68,10 @@ async fn orders_whose_outcomes_arrive_together_are_all_confirmed() {
     }
     let refused = orders.pop().unwrap();
     let committed = events::ReservationCommitted::default();
-    let gone = message!(events::CommitRefused {
+    let gone = events::CommitRefused {
         reason: "OUT_OF_STOCK".to_owned(),
-    });
+        ..Default::default()
+    };
     let commit = join_all(
         orders
             .iter()
@@ -103,9 +101,10 @@ async fn orders_whose_outcomes_arrive_together_are_all_confirmed() {
 async fn declined_payment_releases_the_stock() {
     let fixture = Fixture::new().await;
     let order = fixture.order_at("charge-payment").await;
-    let declined = message!(events::PaymentDeclined {
+    let declined = events::PaymentDeclined {
         reason: "CARD_DECLINED".to_owned(),
-    });
+        ..Default::default()
+    };
     fixture
         .deliver(&order, "charge-payment:forward", &declined)
         .await;
@@ -312,16 +311,18 @@ async fn unknown_definition_version_does_not_block_the_partition() {
 async fn order_shows_the_latest_event_about_a_failed_refund() {
     let fixture = Fixture::new().await;
     let order = fixture.confirmed_order().await;
-    let failed = message!(events::RefundFailed {
+    let failed = events::RefundFailed {
         order_id: order.order_id.clone(),
         payment_id: order.payment_id.clone(),
         reason: "DECLINED".to_owned(),
         owed_minor: 1,
-    });
-    let resolved = message!(events::FailedRefundResolved {
+        ..Default::default()
+    };
+    let resolved = events::FailedRefundResolved {
         order_id: order.order_id.clone(),
         payment_id: order.payment_id.clone(),
-    });
+        ..Default::default()
+    };
     let (failed, resolved) = (outcome(&order, "", &failed), outcome(&order, "", &resolved));
     let marked = "confirmed; a refund failed, an operator must act (DECLINED)";
     for (event, version, stage) in [
@@ -354,11 +355,12 @@ async fn order_shows_and_publishes_the_latest_withdrawn_amount() {
         (0, "6", "confirmed"),
         (500, "5", "confirmed"),
     ] {
-        let closed = message!(events::DisputeClosed {
+        let closed = events::DisputeClosed {
             order_id: order.order_id.clone(),
             payment_id: order.payment_id.clone(),
-            withdrawn_minor
-        });
+            withdrawn_minor,
+            ..Default::default()
+        };
         let mut event = outcome(&order, "", &closed);
         event.headers.remove("ce_commandid");
         (event.headers).insert("ce_aggregateversion".to_owned(), version.to_owned());

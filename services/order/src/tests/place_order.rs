@@ -2,12 +2,9 @@ use std::time::Duration;
 
 use serde_json::Value;
 use tercet_contracts::{
-    current::{
-        events::v1 as events,
-        order::v1::{self as pb, order::State},
-        payment::v1::HoldPaymentRequest,
-    },
-    message,
+    events::v1 as events,
+    order::v1::{self as pb, order::State},
+    payment::v1::HoldPaymentRequest,
 };
 use tercet_testbed::eventually;
 use tonic::Code;
@@ -139,13 +136,14 @@ async fn call_that_waited_for_another_instance_returns_its_order() {
 #[tokio::test]
 async fn all_invalid_fields_are_reported_together() {
     let fixture = Fixture::new().await;
-    let basket = message!(pb::PlaceOrderRequest {
+    let basket = pb::PlaceOrderRequest {
         customer_id: "a\0b".to_owned(),
         currency: "EURO".to_owned(),
         payment_method: String::new(),
         lines: vec![line("TEA-GREEN-100G", 0), line("NO-SUCH-THING", 1)],
         validate_only: false,
-    });
+        ..Default::default()
+    };
     let refused = error(fixture.service.orders.clone().place_order(basket).await);
     assert_eq!(refused.code, Code::InvalidArgument);
     assert_eq!(refused.reason, "INVALID_REQUEST");

@@ -3,18 +3,16 @@
 use std::collections::BTreeSet;
 
 use futures::future::join_all;
-use tercet_contracts::current::order::v1 as pb;
+use tercet_contracts::order::v1 as pb;
 use tercet_testbed::postgres::{TestDatabase, waits_for_a_lock};
 use tonic::{Response, Status};
 
 use super::fixture::{Fixture, a_basket, error, fields, fresh_key, is_replayed, line};
 use crate::{
     MIGRATOR,
-    layers::{
-        domain::{OrderId, OrderState, Sku},
-        error::Error,
-        store::{orders, products},
-    },
+    domain::{OrderId, OrderState, Sku},
+    error::Error,
+    store::{orders, products},
 };
 
 const CALLS: usize = 200;

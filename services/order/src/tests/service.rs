@@ -12,11 +12,8 @@ use rdkafka::{
 };
 use tercet_connect::kafka::Place;
 use tercet_contracts::{
-    current::{
-        events::v1 as events,
-        order::v1::{self as pb, order::State, order_service_client::OrderServiceClient},
-    },
-    message,
+    events::v1 as events,
+    order::v1::{self as pb, order::State, order_service_client::OrderServiceClient},
 };
 use tercet_order_model::Service;
 use tercet_service_kit::{client, settings::try_parse_from, shutdown::Shutdown};
@@ -28,7 +25,7 @@ use super::{
     fakes::{Fakes, RemoteStep},
     fixture::{a_basket, answered, fresh_key, keyed, success},
 };
-use crate::{MIGRATOR, layers::settings::Settings, startup::build};
+use crate::{MIGRATOR, settings::Settings, startup::build};
 
 /// Long, because a consumer group has to form first.
 const WITHIN: Duration = Duration::from_secs(80);
@@ -89,16 +86,17 @@ impl Process {
 
     async fn watch(&self, order: &pb::Order) -> Streaming<pb::WatchOrderResponse> {
         let order_id = order.order_id.clone();
-        let request = message!(pb::WatchOrderRequest { order_id });
+        let request = pb::WatchOrderRequest { order_id };
         let call = async || self.orders.clone().watch_order(request.clone()).await;
         answered(call).await.unwrap()
     }
 
     async fn wait_for_confirmed(&self, order: &pb::Order) {
         eventually("the order is confirmed", WITHIN, async || {
-            let request = message!(pb::GetOrderRequest {
+            let request = pb::GetOrderRequest {
                 order_id: order.order_id.clone(),
-            });
+                ..Default::default()
+            };
             let call = async || self.orders.clone().get_order(request.clone()).await;
             let now = answered(call).await.unwrap().order.unwrap();
             (now.state() == State::Confirmed).then_some(())

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use tercet_service_kit::settings::{Stop, try_parse_from};
 
-use crate::layers::settings::Settings;
+use crate::settings::Settings;
 
 fn parse(arguments: &[&str]) -> Result<Settings, Vec<String>> {
     let arguments = ["order-service"].iter().chain(arguments);

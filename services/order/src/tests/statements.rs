@@ -2,11 +2,8 @@
 
 use futures::future::join_all;
 use tercet_contracts::{
-    current::{
-        events::v1 as events,
-        order::v1::{self as pb, order::State, order_service_server::OrderService as _},
-    },
-    message,
+    events::v1 as events,
+    order::v1::{self as pb, order::State, order_service_server::OrderService as _},
 };
 use tercet_inbox::{Envelope, Handler as _};
 use tercet_testbed::postgres::StatementLog;
@@ -15,7 +12,7 @@ use super::{
     fakes::RemoteStep,
     fixture::{Fixture, Instance, Timers, a_basket, fresh_key, keyed, outcome, success},
 };
-use crate::layers::{app::WatchOptions, grpc::Orders};
+use crate::{app::WatchOptions, grpc::Orders};
 
 /// An instance whose workers have stopped, so that only the test's calls cause statements.
 struct Logged {
@@ -81,9 +78,10 @@ async fn orders_that_end_together_share_one_update() {
     let (mut outcomes, mut cancelled) = (vec![success(&confirmed, last)], Vec::new());
     for reason in ["OUT_OF_STOCK", "UNKNOWN_SKU", "OUT_OF_STOCK"] {
         let order = service.place().await;
-        let refused = message!(events::ReservationRefused {
+        let refused = events::ReservationRefused {
             reason: reason.to_owned(),
-        });
+            ..Default::default()
+        };
         outcomes.push(outcome(&order, "reserve-stock:forward", &refused));
         cancelled.push((order, reason));
     }

@@ -2,11 +2,8 @@ use std::time::Duration;
 
 use futures::FutureExt as _;
 use tercet_contracts::{
-    current::{
-        events::v1 as events,
-        order::v1::{self as pb, order::State},
-    },
-    message,
+    events::v1 as events,
+    order::v1::{self as pb, order::State},
 };
 use tercet_testbed::eventually;
 use tokio_util::sync::CancellationToken;
@@ -17,16 +14,16 @@ use super::{
     fakes::RemoteStep,
     fixture::{Fixture, WITHIN, error},
 };
-use crate::layers::{
+use crate::{
     app::{App, Context, WatchOptions, Watchers},
     domain::OrderId,
     error::Error,
 };
 
 async fn watch(fixture: &Fixture, order: &pb::Order) -> Streaming<pb::WatchOrderResponse> {
-    let request = message!(pb::WatchOrderRequest {
+    let request = pb::WatchOrderRequest {
         order_id: order.order_id.clone(),
-    });
+    };
     let response = fixture.service.orders.clone().watch_order(request).await;
     response.unwrap().into_inner()
 }
@@ -199,10 +196,8 @@ async fn number_of_streams_is_limited() {
     let order = fixture.placed_order().await;
     let first = watch(&fixture, &order).await;
     let second = watch(&fixture, &order).await;
-    let request = || {
-        message!(pb::WatchOrderRequest {
-            order_id: order.order_id.clone(),
-        })
+    let request = || pb::WatchOrderRequest {
+        order_id: order.order_id.clone(),
     };
     let mut orders = fixture.service.orders.clone();
     let refused = error(orders.watch_order(request()).await);

@@ -36,12 +36,12 @@ fn help_names_the_program_as_the_user_typed_it() {
 
 #[test]
 fn wrong_settings_exit_with_64_and_list_every_mistake() {
-    let wrong = ["--grpc-addr=x", "--hold-ttl-seconds=0"];
+    let wrong = ["--grpc-addr=x", "--reservation-ttl-seconds=0"];
     for program in ["order-service", "tercet serve order"] {
         let (code, errors) = run(program, &wrong);
         assert_eq!(code, 64);
         assert!(errors.starts_with(&format!("{program}: ")), "{errors}");
-        for setting in ["ORDER_GRPC_ADDR", "ORDER_HOLD_TTL_SECONDS"] {
+        for setting in ["ORDER_GRPC_ADDR", "ORDER_RESERVATION_TTL_SECONDS"] {
             assert!(errors.contains(setting), "{errors}");
         }
     }

@@ -5,7 +5,6 @@
 
 /// A payment's amounts, in minor units.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Balance {
     pub captured: i64,
     /// What completed returns have asked for, whatever they got.

@@ -3,7 +3,6 @@
 
 /// How far a hold has come. It only goes forward, and stays when its payment is closed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum HoldStage {
     Requested,
     /// The bank waits for the customer (3-D Secure).

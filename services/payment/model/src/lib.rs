@@ -3,7 +3,6 @@
 
 pub mod audit;
 mod balance;
-mod compat;
 mod hold;
 mod model;
 pub mod movements;
@@ -17,11 +16,9 @@ mod stripe;
 mod trials;
 
 pub use balance::Balance;
-#[doc(hidden)]
-pub use compat::{CAPTURE, Operation};
 pub use hold::HoldStage;
 pub use model::MODEL;
-pub use names::{ApiOperation, CallFailure, DisputeState, LedgerAccount, PartialRefundState};
+pub use names::{CallFailure, DisputeState, LedgerAccount, Operation, PartialRefundState};
 pub use permission::{GATEWAY_CHECK, Permission};
 pub use status::{InvalidTransition, Status, UnknownStatus};
 pub use stripe::{

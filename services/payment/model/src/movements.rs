@@ -9,7 +9,6 @@ use uuid::Uuid;
 row! {
     /// A charge, a refund, a dispute, or the reversal of one of the last two.
     #[derive(Debug, Clone, PartialEq, Eq)]
-    #[non_exhaustive]
     pub struct Movement {
         /// The card processor's reporting category.
         pub category: String,

@@ -60,8 +60,7 @@ impl DisputeState {
 
 /// The operations of the processor's API.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum ApiOperation {
+pub enum Operation {
     CreateIntent,
     /// Charges the card, or holds the amount on it.
     Confirm,
@@ -75,7 +74,7 @@ pub enum ApiOperation {
     ListDisputes,
 }
 
-impl ApiOperation {
+impl Operation {
     const ALL: [Self; 9] = [
         Self::CreateIntent,
         Self::Confirm,

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::ApiOperation;
+use crate::Operation;
 
 /// The name of payment-service's readiness check of the card processor and its key.
 pub const GATEWAY_CHECK: &str = "gateway";
@@ -25,16 +25,16 @@ impl Permission {
     ];
 
     /// The one that allows `operation`.
-    pub const fn for_operation(operation: ApiOperation) -> Self {
+    pub const fn for_operation(operation: Operation) -> Self {
         match operation {
-            ApiOperation::CreateIntent
-            | ApiOperation::Confirm
-            | ApiOperation::Capture
-            | ApiOperation::Cancel
-            | ApiOperation::RetrieveIntent
-            | ApiOperation::FindIntents => Self::WriteIntents,
-            ApiOperation::Refund | ApiOperation::ListRefunds => Self::WriteRefunds,
-            ApiOperation::ListDisputes => Self::ReadDisputes,
+            Operation::CreateIntent
+            | Operation::Confirm
+            | Operation::Capture
+            | Operation::Cancel
+            | Operation::RetrieveIntent
+            | Operation::FindIntents => Self::WriteIntents,
+            Operation::Refund | Operation::ListRefunds => Self::WriteRefunds,
+            Operation::ListDisputes => Self::ReadDisputes,
         }
     }
 

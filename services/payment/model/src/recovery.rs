@@ -6,8 +6,6 @@ use tercet_model::{detach::Rules, row};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-#[doc(hidden)]
-pub use crate::compat::check_hold;
 use crate::{Balance, HoldStage, Status};
 
 /// The type of the entry in `processor_events` by which a check is requested.
@@ -42,7 +40,6 @@ pub fn is_saga_refund_id(id: Uuid) -> bool {
 row! {
     /// A payment, and the sagas that it belongs to.
     #[derive(Debug, Clone, Default, PartialEq, Eq)]
-    #[non_exhaustive]
     pub struct Payment {
         pub id: Uuid,
         pub order_id: Uuid,
@@ -272,7 +269,6 @@ pub async fn archived(connection: &mut PgConnection, ids: &[Uuid]) -> sqlx::Resu
 
 /// An intent that has captured a payment's money, or is a hold on it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Capture {
     pub payment_id: Uuid,
     pub intent_id: String,

@@ -3,7 +3,7 @@
 use tercet_model::{Stored, When, row};
 use uuid::Uuid;
 
-use crate::{ApiOperation, CallFailure, PartialRefundState, Status};
+use crate::{CallFailure, Operation, PartialRefundState, Status};
 
 row! {
     /// A payment; read by its id.
@@ -95,7 +95,6 @@ impl Refund {
 row! {
     /// An open refund that waits for the card processor; read by its payment's id.
     #[derive(Debug, Clone, PartialEq, Eq)]
-    #[non_exhaustive]
     pub struct PendingRefund {
         pub amount_minor: i64,
         /// `INSUFFICIENT_FUNDS`, `REQUIRES_ACTION`, …
@@ -148,8 +147,8 @@ impl Stored for GatewayCall {
 
 impl GatewayCall {
     /// `None` if this version does not know the stored name.
-    pub fn api_operation(&self) -> Option<ApiOperation> {
-        ApiOperation::parse(&self.operation)
+    pub fn api_operation(&self) -> Option<Operation> {
+        Operation::parse(&self.operation)
     }
 
     /// Its result, if that is a failure.

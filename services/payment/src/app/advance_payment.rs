@@ -36,7 +36,7 @@ use crate::{
         payment::Payment,
         refund::{Origin, Refund},
     },
-    gateway::CardProcessor,
+    gateway::Gateway,
     store::{
         StoreError, gateway_attempts,
         payments::{self, Record},
@@ -50,7 +50,7 @@ const STEPS_MAX: usize = 8;
 
 /// Finishes what handlers started. There is one in each process; leases divide the work.
 #[derive(Debug)]
-pub struct Worker<G> {
+pub(crate) struct Worker<G> {
     pub(super) app: App,
     pub(super) gateway: Arc<G>,
     retry_max: Duration,
@@ -66,9 +66,9 @@ impl<G> Clone for Worker<G> {
     }
 }
 
-impl<G: CardProcessor> Worker<G> {
+impl<G: Gateway> Worker<G> {
     /// Creates a worker that waits at most `retry_max` before it tries an open payment again.
-    pub fn new(app: App, gateway: G, retry_max: Duration) -> Self {
+    pub(crate) fn new(app: App, gateway: G, retry_max: Duration) -> Self {
         Self {
             app,
             gateway: Arc::new(gateway),

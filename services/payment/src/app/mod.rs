@@ -60,23 +60,25 @@ use self::{
 use crate::{domain::refund::Origin, store::payments::Lease};
 
 pub(crate) use crate::store::waits::WaitingCommand;
-pub use advance_payment::Worker;
+pub(crate) use advance_payment::Worker;
 pub(crate) use back_office::get_payment::PaymentDetails;
 pub(crate) use back_office::get_processor_details::ProcessorDetails;
-pub use back_office::record_repayment::RecordRepayment;
-pub use back_office::refund_part::RefundPart;
+pub(crate) use back_office::record_repayment::RecordRepayment;
+pub(crate) use back_office::refund_part::RefundPart;
 pub(crate) use charge_payment::OpenPayment;
-pub use disputes::processor_events::EventOptions;
-pub use error::Error;
+pub(crate) use disputes::processor_events::EventOptions;
+pub(crate) use error::Error;
 pub(crate) use holds::challenge_secrets::ChallengeSecrets;
-pub use refund_payment::RefundPayment;
-pub use tercet_participant::Ack;
+pub(crate) use refund_payment::RefundPayment;
+pub(crate) use tercet_participant::Ack;
 pub(crate) use transition::command_ref;
-pub use worker_queue::{QueueReceiver, QueueSender, worker_queue};
+#[cfg(test)]
+pub(crate) use worker_queue::QueueReceiver;
+pub(crate) use worker_queue::{QueueSender, worker_queue};
 
 /// The use cases are its methods. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct App {
+pub(crate) struct App {
     pub(crate) inner: Arc<Inner>,
     pub(crate) charges: Endpoint<Charge>,
     pub(crate) captures: Endpoint<CaptureHold>,
@@ -88,7 +90,13 @@ pub struct App {
 
 impl App {
     /// This process leases payments under `lease`, and hands them to the worker through `queue`.
-    pub fn new(pool: PgPool, wake: Wake, topic: String, lease: Lease, queue: QueueSender) -> Self {
+    pub(crate) fn new(
+        pool: PgPool,
+        wake: Wake,
+        topic: String,
+        lease: Lease,
+        queue: QueueSender,
+    ) -> Self {
         let inner = Arc::new(Inner {
             participant: Participant::new(pool.clone(), wake, topic),
             pool,

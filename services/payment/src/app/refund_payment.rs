@@ -46,7 +46,7 @@ use crate::{
 
 /// The command to refund a charge.
 #[derive(Debug, Clone)]
-pub struct RefundPayment {
+pub(crate) struct RefundPayment {
     pub command: CommandKey,
     pub payment_id: PaymentId,
     /// An undo that arrives before its charge saves the order's ID and the amount in the tombstone.

@@ -37,7 +37,7 @@ use super::{
     worker_queue::{Leased, QueueReceiver},
 };
 use crate::{
-    gateway::{CardProcessor, Intervals},
+    gateway::{Gateway, Intervals},
     store::{
         holds,
         payments::{self, Phase, Record},
@@ -69,10 +69,11 @@ enum ClaimChange {
     GiveBack(Vec<Record>),
 }
 
-impl<G: CardProcessor> Worker<G> {
+impl<G: Gateway> Worker<G> {
     /// Claims payments that are due, advances them, and returns their number: one pass of
-    /// [`run`](Self::run), for tests and tools.
-    pub async fn advance_due(&self) -> Result<usize, Error> {
+    /// [`run`](Self::run), for tests.
+    #[cfg(test)]
+    pub(crate) async fn advance_due(&self) -> Result<usize, Error> {
         let claimed = self.claim(None, CLAIM_MAX).await?;
         let count = claimed.len();
         for record in claimed {
@@ -82,7 +83,7 @@ impl<G: CardProcessor> Worker<G> {
     }
 
     /// Runs until `shutdown`, then finishes the payments in progress.
-    pub async fn run(self, mut queue: QueueReceiver, shutdown: CancellationToken) {
+    pub(crate) async fn run(self, mut queue: QueueReceiver, shutdown: CancellationToken) {
         let claims = Loop::new("payment-claim");
         let measurements = Loop::new("payment-measure");
         let mut tasks = Tasks::default();

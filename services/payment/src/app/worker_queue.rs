@@ -23,20 +23,20 @@ pub(super) struct Leased {
 
 /// The handlers' end. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct QueueSender {
+pub(crate) struct QueueSender {
     payments: mpsc::Sender<Leased>,
     wake: Arc<Notify>,
 }
 
 /// The worker's end.
 #[derive(Debug)]
-pub struct QueueReceiver {
+pub(crate) struct QueueReceiver {
     pub(super) payments: mpsc::Receiver<Leased>,
     /// A payment in the table is due.
     pub(super) wake: Arc<Notify>,
 }
 
-pub fn worker_queue() -> (QueueSender, QueueReceiver) {
+pub(crate) fn worker_queue() -> (QueueSender, QueueReceiver) {
     let (sender, receiver) = mpsc::channel(LENGTH_MAX);
     let wake = Arc::new(Notify::new());
     let sender = QueueSender {

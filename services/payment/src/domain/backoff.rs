@@ -11,12 +11,12 @@ const WHILE_PENDING_MAX: Duration = Duration::from_hours(1);
 pub(crate) const CHALLENGE_POLL_MIN: Duration = Duration::from_secs(3);
 
 /// After the n-th attempt without an answer (from 1): `retry_max` at most.
-pub fn after_no_answer(attempts: i32, retry_max: Duration) -> Duration {
+pub(crate) fn after_no_answer(attempts: i32, retry_max: Duration) -> Duration {
     doubled(FIRST.min(retry_max), attempts).min(retry_max)
 }
 
 /// After the n-th refusal (from 1): `retry_max` at least.
-pub fn after_refusal(refusals: i32, retry_max: Duration) -> Duration {
+pub(crate) fn after_refusal(refusals: i32, retry_max: Duration) -> Duration {
     doubled(retry_max, refusals).min(AFTER_REFUSAL_MAX.max(retry_max))
 }
 

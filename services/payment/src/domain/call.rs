@@ -1,11 +1,11 @@
 //! A call to the card processor, as it is recorded.
 
-use crate::domain::ApiOperation;
+use crate::domain::Operation;
 
 /// The operation and its result.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ProcessorCall {
-    pub(crate) operation: ApiOperation,
+    pub(crate) operation: Operation,
     /// `UPPER_SNAKE`.
     pub(crate) result: &'static str,
     /// The processor's own text, where it says more.

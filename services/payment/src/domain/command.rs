@@ -6,7 +6,7 @@ use crate::domain::refund::Origin;
 
 /// An accepted command; stored with the payment until its outcome is known.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct CommandRef {
+pub(crate) struct CommandRef {
     pub saga_id: Uuid,
     /// For example `charge-payment`.
     pub step: String,

@@ -3,7 +3,7 @@
 //! The types that grow with the service stay inside this crate, and are imported from their modules: for example
 //! `payment::Payment` and `event::EventKind`.
 
-pub mod backoff;
+pub(crate) mod backoff;
 mod call;
 mod command;
 pub(crate) mod event;
@@ -31,24 +31,20 @@ mod back_office {
     pub(super) mod operator_action;
 }
 
-pub use back_office::operator_action::OperatorAction;
+pub(crate) use back_office::operator_action::OperatorAction;
 pub(crate) use call::ProcessorCall;
-pub use command::CommandRef;
-pub use disputes::check::RepaymentRejected;
-pub use disputes::processor_event::ProcessorEvent;
+pub(crate) use command::CommandRef;
+pub(crate) use disputes::check::RepaymentRejected;
+pub(crate) use disputes::processor_event::ProcessorEvent;
 pub(crate) use holds::hold::{Capture, HOLD_CANCELED, Hold, HoldTerms};
-pub use ids::{EventId, OrderId, PaymentId, RefundId};
-pub use money::{Money, NotPositive};
-pub use payment::{ChargeOutcome, RefundRejected};
-pub use refund::{ListedRefund, NextStep, RefundList, RefundState};
-pub use tercet_money::{Currency, UnknownCurrency};
-pub(crate) use tercet_payment_model::{ApiOperation, HoldStage};
-pub use tercet_payment_model::{DisputeState, InvalidTransition, Status, UnknownStatus};
-pub use tercet_typed_id::InvalidId;
-pub use text::{InvalidText, PaymentMethod, Reason, Remark};
+pub(crate) use ids::{EventId, OrderId, PaymentId, RefundId};
+pub(crate) use money::Money;
+pub(crate) use payment::{ChargeOutcome, RefundRejected};
+pub(crate) use refund::{ListedRefund, NextStep, RefundList, RefundState};
+pub(crate) use tercet_money::Currency;
+pub(crate) use tercet_payment_model::{DisputeState, InvalidTransition, Status};
+pub(crate) use tercet_payment_model::{HoldStage, Operation};
+pub(crate) use text::{PaymentMethod, Reason, Remark};
 pub(crate) use verdict::{
     AttemptResult, REFUND_FAILED, REFUND_PENDING, RefundChange, Snapshot, Work, decide,
 };
-
-#[doc(hidden)]
-pub use crate::compat::domain::*;

@@ -4,15 +4,15 @@ use crate::domain::Currency;
 
 /// One minor unit or more.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Money(tercet_money::Money);
+pub(crate) struct Money(tercet_money::Money);
 
 /// Zero and negative amounts are rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("must be 1 or more")]
-pub struct NotPositive;
+pub(crate) struct NotPositive;
 
 impl Money {
-    pub fn new(minor: i64, currency: Currency) -> Result<Self, NotPositive> {
+    pub(crate) fn new(minor: i64, currency: Currency) -> Result<Self, NotPositive> {
         if minor > 0 {
             Ok(Self(tercet_money::Money { minor, currency }))
         } else {
@@ -20,11 +20,11 @@ impl Money {
         }
     }
 
-    pub const fn minor(self) -> i64 {
+    pub(crate) const fn minor(self) -> i64 {
         self.0.minor
     }
 
-    pub const fn currency(self) -> Currency {
+    pub(crate) const fn currency(self) -> Currency {
         self.0.currency
     }
 }

@@ -61,7 +61,7 @@ pub(crate) struct Payment {
 
 /// The definite outcome of a charge. A timeout or a server error is none of these.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ChargeOutcome {
+pub(crate) enum ChargeOutcome {
     Captured,
     Declined(Reason),
     /// The intent is cancelled: a confirm that is still in progress cannot capture anything.
@@ -77,7 +77,7 @@ pub(crate) struct PaymentDecision {
 
 /// Why an operator's refund is rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum RefundRejected {
+pub(crate) enum RefundRejected {
     #[error("the payment is {0}: there is nothing to refund")]
     NotCharged(Status),
     #[error("a refund is already in progress")]

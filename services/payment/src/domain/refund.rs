@@ -44,7 +44,7 @@ impl Origin {
 
 /// A refund in the processor's list.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ListedRefund {
+pub(crate) struct ListedRefund {
     /// The processor's ID.
     pub id: String,
     /// Our ID, if the refund carries one.
@@ -60,8 +60,7 @@ pub struct ListedRefund {
 
 /// The processor's refunds of one charge, newest first.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct RefundList {
+pub(crate) struct RefundList {
     pub refunds: Vec<ListedRefund>,
     /// Why refunds are pending, by the processor's ID.
     pub pending_reasons: HashMap<String, Reason>,
@@ -96,7 +95,7 @@ impl RefundList {
 
 /// The processor's state of a refund.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum RefundState {
+pub(crate) enum RefundState {
     Succeeded,
     Pending,
     /// Nothing was refunded, and the key is spent.
@@ -105,7 +104,7 @@ pub enum RefundState {
 
 /// The next step of an open refund, decided by the processor's list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum NextStep {
+pub(crate) enum NextStep {
     /// It has succeeded.
     Finish,
     /// It is pending: query it again later.
@@ -149,7 +148,7 @@ impl Refund {
 }
 
 impl RefundState {
-    pub const fn as_str(self) -> &'static str {
+    pub(crate) const fn as_str(self) -> &'static str {
         match self {
             Self::Succeeded => "SUCCEEDED",
             Self::Pending => "PENDING",

@@ -4,7 +4,7 @@ use std::fmt;
 
 /// Why a text is not valid, as the caller reads it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum InvalidText {
+pub(crate) enum InvalidText {
     #[error("must not be empty")]
     Empty,
     #[error("must have at most {max} characters")]
@@ -17,20 +17,20 @@ pub enum InvalidText {
 
 /// The processor's token for a card, or `cus_…:pm_…` for a customer's saved card; never a card number.
 #[derive(Clone, PartialEq, Eq)]
-pub struct PaymentMethod(String);
+pub(crate) struct PaymentMethod(String);
 
 /// One line of free text by an operator.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Remark(String);
+pub(crate) struct Remark(String);
 
 /// A machine-readable reason: `CARD_DECLINED`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Reason(String);
+pub(crate) struct Reason(String);
 
 impl PaymentMethod {
-    pub const LENGTH_MAX: usize = 128;
+    pub(crate) const LENGTH_MAX: usize = 128;
 
-    pub fn parse(text: &str) -> Result<Self, InvalidText> {
+    pub(crate) fn parse(text: &str) -> Result<Self, InvalidText> {
         if text.is_empty() {
             return Err(InvalidText::Empty);
         }
@@ -63,7 +63,7 @@ impl PaymentMethod {
         Some(self.card()).filter(|card| card.starts_with("ctoken_"))
     }
 
-    pub fn as_str(&self) -> &str {
+    pub(crate) fn as_str(&self) -> &str {
         &self.0
     }
 }
@@ -76,9 +76,9 @@ impl fmt::Debug for PaymentMethod {
 }
 
 impl Remark {
-    pub const LENGTH_MAX: usize = 500;
+    pub(crate) const LENGTH_MAX: usize = 500;
 
-    pub fn parse(text: &str) -> Result<Self, InvalidText> {
+    pub(crate) fn parse(text: &str) -> Result<Self, InvalidText> {
         let text = text.trim();
         let max = Self::LENGTH_MAX;
         match text.chars().count() {
@@ -89,16 +89,16 @@ impl Remark {
         }
     }
 
-    pub fn as_str(&self) -> &str {
+    pub(crate) fn as_str(&self) -> &str {
         &self.0
     }
 }
 
 impl Reason {
-    pub const LENGTH_MAX: usize = 63;
+    pub(crate) const LENGTH_MAX: usize = 63;
 
     /// From any code of ours or the processor's: the result is always short and `UPPER_SNAKE`.
-    pub fn from_code(code: &str) -> Self {
+    pub(crate) fn from_code(code: &str) -> Self {
         let upper = |byte: u8| {
             if byte.is_ascii_alphanumeric() {
                 char::from(byte.to_ascii_uppercase())
@@ -113,7 +113,7 @@ impl Reason {
         }
     }
 
-    pub fn as_str(&self) -> &str {
+    pub(crate) fn as_str(&self) -> &str {
         &self.0
     }
 }

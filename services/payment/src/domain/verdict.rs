@@ -74,7 +74,7 @@ pub(crate) enum AttemptResult {
 
 /// The work that remains after a change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Work {
+pub(crate) enum Work {
     /// The caller continues, under its lease.
     Continue,
     /// Any worker continues after this time.

@@ -14,7 +14,7 @@ use tercet_connect::{
     Invalid, Reloading, Secret, Variables, http,
     tls::{ClientTls, Names},
 };
-pub use tercet_payment_model::API_VERSION;
+pub(crate) use tercet_payment_model::API_VERSION;
 use tercet_payment_model::{Permission, check_key_for};
 use tercet_service_kit::breaker::{Breaker, Permit};
 use tercet_telemetry::{
@@ -28,7 +28,7 @@ use super::{
     notes::note,
     pace::{Pace, Scope},
     permissions::Permissions,
-    port::{FailureCause, ProcessorFailure},
+    port::{Failure, FailureCause},
 };
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -51,9 +51,7 @@ const TLS: Names<'static> = Names {
 
 /// The settings of the gateway are not valid.
 #[derive(Debug, thiserror::Error)]
-pub enum InvalidGateway {
-    #[error("PAYMENT_GATEWAY_URL must be an http:// or https:// URL")]
-    Url,
+pub(crate) enum InvalidGateway {
     #[error("cannot create the HTTP client")]
     Client(#[from] reqwest::Error),
 }
@@ -136,23 +134,23 @@ impl HttpClient {
         })
     }
 
-    pub(super) fn post(&self, path: &[&str]) -> Result<RequestBuilder, ProcessorFailure> {
+    pub(super) fn post(&self, path: &[&str]) -> Result<RequestBuilder, Failure> {
         Ok(self.client.get().post(self.url(path)?))
     }
 
-    pub(super) fn get(&self, path: &[&str]) -> Result<RequestBuilder, ProcessorFailure> {
+    pub(super) fn get(&self, path: &[&str]) -> Result<RequestBuilder, Failure> {
         Ok(self.client.get().get(self.url(path)?))
     }
 
     /// Each element of `path` is escaped, so that an ID stays one segment.
-    fn url(&self, path: &[&str]) -> Result<Url, ProcessorFailure> {
+    fn url(&self, path: &[&str]) -> Result<Url, Failure> {
         let mut url = self.base.clone();
         match url.path_segments_mut() {
             Ok(mut segments) => {
                 segments.pop_if_empty().push("v1").extend(path);
             }
             Err(()) => {
-                return Err(ProcessorFailure::Unknown {
+                return Err(Failure::Unknown {
                     cause: FailureCause::NotSent,
                     detail: "the gateway's URL has no path".to_owned(),
                 });
@@ -162,11 +160,11 @@ impl HttpClient {
     }
 
     /// The key's file may have changed since the start.
-    fn checked_key(&self) -> Result<Arc<SecretString>, ProcessorFailure> {
+    fn checked_key(&self) -> Result<Arc<SecretString>, Failure> {
         let key = self.key.get();
         match check_key_for(self.base.as_str(), key.expose_secret()) {
             Ok(()) => Ok(key),
-            Err(rule) => Err(ProcessorFailure::Unknown {
+            Err(rule) => Err(Failure::Unknown {
                 cause: FailureCause::NotSent,
                 detail: format!("{KEY} {rule}"),
             }),
@@ -178,7 +176,7 @@ impl HttpClient {
         &self,
         call: &'static str,
         request: RequestBuilder,
-    ) -> Result<Answer, ProcessorFailure> {
+    ) -> Result<Answer, Failure> {
         let request = request.header("stripe-version", API_VERSION);
         let request = request
             .bearer_auth(self.checked_key()?.expose_secret())
@@ -274,8 +272,8 @@ impl HttpClient {
     }
 
     /// A call without an effect. The processor checks the permission before it looks for the object.
-    async fn probe_permission(&self, permission: Permission) -> Result<Answer, ProcessorFailure> {
-        let list = |path| Ok::<_, ProcessorFailure>(self.get(&[path])?.query(&[("limit", "1")]));
+    async fn probe_permission(&self, permission: Permission) -> Result<Answer, Failure> {
+        let list = |path| Ok::<_, Failure>(self.get(&[path])?.query(&[("limit", "1")]));
         let (call, request) = match permission {
             Permission::WriteIntents => (
                 "POST /v1/payment_intents/{id}/cancel",
@@ -364,13 +362,13 @@ impl CallError {
         }
     }
 
-    fn into_failure(self) -> ProcessorFailure {
+    fn into_failure(self) -> Failure {
         let (cause, detail) = self.describe();
         let tls = match &self {
             Self::Http(error) => TLS.explain(error),
             _ => None,
         };
-        ProcessorFailure::Unknown {
+        Failure::Unknown {
             cause,
             detail: tls.unwrap_or_else(|| detail.to_owned()),
         }

@@ -6,7 +6,7 @@ use reqwest::StatusCode;
 use serde::Deserialize;
 
 use super::{
-    port::{self, FailureCause, IntentId, IntentState, ProcessorFailure},
+    port::{self, Failure, FailureCause, IntentId, IntentState},
     redact::redact,
     wire::{Intent, declined},
 };
@@ -97,7 +97,7 @@ pub(super) fn failure(
     retry_after: Option<Duration>,
     is_stored_error: bool,
     error: Option<Error>,
-) -> ProcessorFailure {
+) -> Failure {
     let detail = match &error {
         Some(error) => error.describe(status),
         None => format!("HTTP {}", status.as_u16()),
@@ -109,7 +109,7 @@ pub(super) fn failure(
         // Customers see the reason, so it has nothing of the message.
         let code = error.code.filter(|code| !code.is_empty());
         let reason = Reason::from_code(&code.unwrap_or(error.kind));
-        return ProcessorFailure::Refused { reason, detail };
+        return Failure::Refused { reason, detail };
     }
     let cause = match status {
         _ if is_stored_error => FailureCause::StoredError,
@@ -120,7 +120,7 @@ pub(super) fn failure(
         },
         _ => FailureCause::Inconclusive,
     };
-    ProcessorFailure::Unknown { cause, detail }
+    Failure::Unknown { cause, detail }
 }
 
 #[cfg(test)]
@@ -129,7 +129,7 @@ mod tests {
 
     use super::*;
 
-    fn failure_of(status: u16, body: &serde_json::Value) -> ProcessorFailure {
+    fn failure_of(status: u16, body: &serde_json::Value) -> Failure {
         let body = serde_json::to_vec(body).unwrap();
         failure(
             StatusCode::from_u16(status).unwrap(),
@@ -143,7 +143,7 @@ mod tests {
     fn only_listed_errors_are_refusals() {
         let invalid =
             json!({"error": {"type": "invalid_request_error", "code": "charge_disputed"}});
-        let ProcessorFailure::Refused { reason, .. } = failure_of(400, &invalid) else {
+        let Failure::Refused { reason, .. } = failure_of(400, &invalid) else {
             panic!("a 400 of that type is a refusal")
         };
         assert_eq!(reason.as_str(), "CHARGE_DISPUTED");
@@ -163,7 +163,7 @@ mod tests {
             assert!(
                 matches!(
                     failure,
-                    ProcessorFailure::Unknown {
+                    Failure::Unknown {
                         cause: FailureCause::Inconclusive,
                         ..
                     }
@@ -187,7 +187,7 @@ mod tests {
             "message": "pm_1A belongs\nto cus_2B.",
         }});
         for status in [400, 402, 404] {
-            let ProcessorFailure::Refused { reason, detail } = failure_of(status, &body) else {
+            let Failure::Refused { reason, detail } = failure_of(status, &body) else {
                 panic!("{status} is a refusal")
             };
             assert_eq!(reason.as_str(), "INVALID_REQUEST_ERROR");

@@ -25,8 +25,8 @@ use super::{
     client::{HttpClient, NO_FIELDS},
     errors,
     port::{
-        CardKind, CardProcessor, CreatedRefund, HoldCall, HoldState, Intent, IntentId,
-        IntentRequest, NewRefund, ProcessorFailure,
+        CardKind, CreatedRefund, Failure, Gateway, HoldCall, HoldState, Intent, IntentId,
+        IntentRequest, NewRefund,
     },
     wire,
 };
@@ -73,7 +73,7 @@ impl HttpProcessor {
         call: &'static str,
         request: RequestBuilder,
         intent: Option<&IntentId>,
-    ) -> Result<T, ProcessorFailure> {
+    ) -> Result<T, Failure> {
         let answer = self.client.send(call, request).await?;
         if answer.status.is_success() {
             return parse(&answer.body);
@@ -85,15 +85,15 @@ impl HttpProcessor {
     }
 }
 
-impl CardProcessor for HttpProcessor {
+impl Gateway for HttpProcessor {
     fn intervals(&self) -> super::Intervals {
         self.client.pace.intervals()
     }
 
-    async fn create_intent(&self, intent: &IntentRequest<'_>) -> Result<Intent, ProcessorFailure> {
+    async fn create_intent(&self, intent: &IntentRequest<'_>) -> Result<Intent, Failure> {
         // The processor would not refuse it, but charge another amount.
         if let Err(error) = tercet_money::card::check_currency(intent.amount.currency()) {
-            return Err(ProcessorFailure::Refused {
+            return Err(Failure::Refused {
                 reason: Reason::from_code("CURRENCY_NOT_SUPPORTED"),
                 detail: format!("not sent: {error}"),
             });
@@ -103,7 +103,7 @@ impl CardProcessor for HttpProcessor {
         // An earlier release may have used the key, without the reference or without both fields.
         let earlier = intent.reference.map(|_| installation);
         for installation in earlier.into_iter().chain([None]) {
-            if created.as_ref().is_err_and(ProcessorFailure::is_key_reused) {
+            if created.as_ref().is_err_and(Failure::is_key_reused) {
                 created = self.create(intent, None, installation).await;
             }
         }
@@ -116,11 +116,11 @@ impl CardProcessor for HttpProcessor {
         payment_id: PaymentId,
         key_number: u32,
         card: CardKind<'_>,
-    ) -> Result<Intent, ProcessorFailure> {
+    ) -> Result<Intent, Failure> {
         self.confirm(intent, payment_id, key_number, card).await
     }
 
-    async fn cancel_intent(&self, intent: &IntentId) -> Result<Intent, ProcessorFailure> {
+    async fn cancel_intent(&self, intent: &IntentId) -> Result<Intent, Failure> {
         // Without an idempotency key: repeating a cancel is harmless, and a 500 that is stored under a
         // key would be the answer to every later one.
         let request = self
@@ -132,7 +132,7 @@ impl CardProcessor for HttpProcessor {
             .await
     }
 
-    async fn retrieve_intent(&self, intent: &IntentId) -> Result<Intent, ProcessorFailure> {
+    async fn retrieve_intent(&self, intent: &IntentId) -> Result<Intent, Failure> {
         let request = self.client.get(&["payment_intents", &intent.0])?;
         self.send_for_intent(RETRIEVE_INTENT, request, |received| received.id == intent.0)
             .await
@@ -142,7 +142,7 @@ impl CardProcessor for HttpProcessor {
         &self,
         payment_id: PaymentId,
         created: Range<OffsetDateTime>,
-    ) -> Result<Vec<Intent>, ProcessorFailure> {
+    ) -> Result<Vec<Intent>, Failure> {
         let filter = [
             ("created[gte]", seconds(created.start)),
             ("created[lt]", seconds(created.end)),
@@ -154,7 +154,7 @@ impl CardProcessor for HttpProcessor {
         self.list("GET /v1/payment_intents", &filter, select).await
     }
 
-    async fn find_payment(&self, intent: &IntentId) -> Result<Option<PaymentId>, ProcessorFailure> {
+    async fn find_payment(&self, intent: &IntentId) -> Result<Option<PaymentId>, Failure> {
         let request = self.client.get(&["payment_intents", &intent.0])?;
         let answer = self.client.send(RETRIEVE_INTENT, request).await?;
         if answer.status.is_success() {
@@ -168,7 +168,7 @@ impl CardProcessor for HttpProcessor {
         }
     }
 
-    async fn create_refund(&self, refund: &NewRefund) -> Result<CreatedRefund, ProcessorFailure> {
+    async fn create_refund(&self, refund: &NewRefund) -> Result<CreatedRefund, Failure> {
         let request = self
             .client
             .post(&["refunds"])?
@@ -190,7 +190,7 @@ impl CardProcessor for HttpProcessor {
         Ok(CreatedRefund { id, state })
     }
 
-    async fn list_refunds(&self, intent: &IntentId) -> Result<RefundList, ProcessorFailure> {
+    async fn list_refunds(&self, intent: &IntentId) -> Result<RefundList, Failure> {
         let select = |refund: wire::Refund| match &refund.payment_intent {
             Some(id) if *id == intent.0 => Ok((refund.id.clone(), Some(refund))),
             // The list of another charge contains none of our refunds, so we would refund again.
@@ -205,7 +205,7 @@ impl CardProcessor for HttpProcessor {
         })
     }
 
-    async fn list_disputes(&self, intent: &IntentId) -> Result<Vec<Dispute>, ProcessorFailure> {
+    async fn list_disputes(&self, intent: &IntentId) -> Result<Vec<Dispute>, Failure> {
         let select = |dispute: super::disputes::Dispute| match &dispute.payment_intent {
             Some(id) if *id == intent.0 && dispute.is_inquiry() => Ok((dispute.id, None)),
             Some(id) if *id == intent.0 => {
@@ -220,17 +220,14 @@ impl CardProcessor for HttpProcessor {
         self.list("GET /v1/disputes", &filter, select).await
     }
 
-    async fn list_events(
-        &self,
-        since: OffsetDateTime,
-    ) -> Result<Vec<ProcessorEvent>, ProcessorFailure> {
+    async fn list_events(&self, since: OffsetDateTime) -> Result<Vec<ProcessorEvent>, Failure> {
         self.events(&EVENT_TYPES, since).await
     }
 
     async fn list_challenge_events(
         &self,
         since: OffsetDateTime,
-    ) -> Result<Vec<ProcessorEvent>, ProcessorFailure> {
+    ) -> Result<Vec<ProcessorEvent>, Failure> {
         self.events(CHALLENGE_EVENT_TYPES, since).await
     }
 
@@ -239,7 +236,7 @@ impl CardProcessor for HttpProcessor {
         intent: &IntentId,
         payment_id: PaymentId,
         call: HoldCall<'_>,
-    ) -> Result<HoldState, ProcessorFailure> {
+    ) -> Result<HoldState, Failure> {
         holds::call(&self.client, intent, payment_id, call).await
     }
 }

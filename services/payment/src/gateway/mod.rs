@@ -13,14 +13,11 @@ mod wire;
 // An order's path ends here. The other subjects have folders.
 mod disputes;
 
-pub use client::{API_VERSION, InvalidGateway};
-pub use disputes::events::{InvalidWebhook, read_webhook};
+pub(crate) use client::InvalidGateway;
+pub(crate) use disputes::events::{InvalidWebhook, read_webhook};
 pub(crate) use http::HttpProcessor;
 pub(crate) use notes::with_notes;
-pub(crate) use port::{CardKind, CardProcessor, FailureCause, IntentRequest, ProcessorFailure};
-pub use port::{
+pub(crate) use port::{CardKind, Failure, FailureCause, Gateway, IntentRequest};
+pub(crate) use port::{
     CreatedRefund, HoldCall, HoldState, Intent, IntentId, IntentState, Intervals, NewRefund,
 };
-
-#[doc(hidden)]
-pub use crate::compat::gateway::*;

@@ -1,6 +1,6 @@
 //! The calls to a card processor, and the meanings of its answers.
 //!
-//! An answer is definite or [`ProcessorFailure::Unknown`]. Definite are the state of an intent or a refund, and a
+//! An answer is definite or [`Failure::Unknown`]. Definite are the state of an intent or a refund, and a
 //! refusal that says that nothing was done. A timeout, a 5xx, a key in use or a "not found" does not show
 //! what was done, so nothing is concluded from it.
 
@@ -16,12 +16,11 @@ use crate::domain::{
 
 /// The processor's ID of a charge.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct IntentId(pub String);
+pub(crate) struct IntentId(pub String);
 
 /// An intent to create. Nothing is captured before it is confirmed.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
-pub struct IntentRequest<'a> {
+pub(crate) struct IntentRequest<'a> {
     pub payment_id: PaymentId,
     pub amount: Money,
     pub payment_method: PaymentMethod,
@@ -35,8 +34,7 @@ pub struct IntentRequest<'a> {
 
 /// Where the card of a charge comes from.
 #[derive(Debug, Clone, Copy)]
-#[non_exhaustive]
-pub enum CardKind<'a> {
+pub(crate) enum CardKind<'a> {
     /// It was entered for this payment.
     OneTime,
     /// The same, but the intent does not have it yet.
@@ -47,13 +45,13 @@ pub enum CardKind<'a> {
 
 /// A charge at the processor.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Intent {
+pub(crate) struct Intent {
     pub id: IntentId,
     pub state: IntentState,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum IntentState {
+pub(crate) enum IntentState {
     Succeeded,
     Declined(Reason),
     /// Nothing can be captured any more.
@@ -65,15 +63,14 @@ pub enum IntentState {
 }
 
 impl IntentState {
-    pub const fn is_final(&self) -> bool {
+    pub(crate) const fn is_final(&self) -> bool {
         !matches!(self, Self::Open | Self::RequiresAction)
     }
 }
 
 /// A call about the intent of a hold. Keys after the first end in `:r{n}`.
 #[derive(Debug, Clone, Copy)]
-#[non_exhaustive]
-pub enum HoldCall<'a> {
+pub(crate) enum HoldCall<'a> {
     /// Idempotency key `hold:{payment_id}`.
     Confirm {
         key_number: u32,
@@ -94,8 +91,7 @@ pub enum HoldCall<'a> {
 
 /// The present state of a hold's intent.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
-pub enum HoldState {
+pub(crate) enum HoldState {
     /// Not confirmed, or a call is in progress.
     Open,
     /// Only the customer may see either value.
@@ -112,7 +108,7 @@ pub enum HoldState {
 
 /// A refund to create.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NewRefund {
+pub(crate) struct NewRefund {
     pub payment_id: PaymentId,
     pub intent: IntentId,
     pub refund_id: RefundId,
@@ -122,7 +118,7 @@ pub struct NewRefund {
 
 /// The processor's answer to a [`NewRefund`].
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct CreatedRefund {
+pub(crate) struct CreatedRefund {
     /// The processor's ID.
     pub id: String,
     pub state: RefundState,
@@ -130,8 +126,7 @@ pub struct CreatedRefund {
 
 /// Why a call has no result. `detail` is for operators only: the processor's message may name other customers.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-pub enum ProcessorFailure {
+pub(crate) enum Failure {
     /// The call did nothing, and neither will a repetition under the same key.
     #[error("the processor refused: {detail}")]
     Refused { reason: Reason, detail: String },
@@ -142,8 +137,7 @@ pub enum ProcessorFailure {
 
 /// Why the effect of a call is not known.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum FailureCause {
+pub(crate) enum FailureCause {
     /// No connection: the call was not sent.
     NotSent,
     /// No answer in time, or the connection broke.
@@ -159,7 +153,7 @@ pub enum FailureCause {
     Busy { retry_after: Duration },
 }
 
-impl ProcessorFailure {
+impl Failure {
     /// The call is not running at the processor any more: querying the object shows its effect.
     pub(crate) fn is_finished(&self) -> bool {
         match self {
@@ -197,14 +191,13 @@ impl ProcessorFailure {
 
 /// The mean time between two calls that the processor's rate limits allow now; `None` without a limit.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Intervals {
+pub(crate) struct Intervals {
     pub charges: Option<Duration>,
     pub refunds: Option<Duration>,
 }
 
 /// The card processor. Every call may be repeated; the adapter's timeout limits its duration.
-pub trait CardProcessor: Send + Sync + 'static {
+pub(crate) trait Gateway: Send + Sync + 'static {
     /// Calls that come faster wait before they are sent. The timeout starts after that.
     fn intervals(&self) -> Intervals;
 
@@ -212,7 +205,7 @@ pub trait CardProcessor: Send + Sync + 'static {
     fn create_intent(
         &self,
         intent: &IntentRequest<'_>,
-    ) -> impl Future<Output = Result<Intent, ProcessorFailure>> + Send;
+    ) -> impl Future<Output = Result<Intent, Failure>> + Send;
 
     /// Captures the money. Idempotency key `charge:{payment_id}`, later ones end in `:r{n}`.
     fn confirm_intent(
@@ -221,7 +214,7 @@ pub trait CardProcessor: Send + Sync + 'static {
         payment_id: PaymentId,
         key_number: u32,
         card: CardKind<'_>,
-    ) -> impl Future<Output = Result<Intent, ProcessorFailure>> + Send;
+    ) -> impl Future<Output = Result<Intent, Failure>> + Send;
 
     /// Confirms, captures or reads the intent of a hold.
     fn call_hold(
@@ -229,18 +222,18 @@ pub trait CardProcessor: Send + Sync + 'static {
         intent: &IntentId,
         payment_id: PaymentId,
         call: HoldCall<'_>,
-    ) -> impl Future<Output = Result<HoldState, ProcessorFailure>> + Send;
+    ) -> impl Future<Output = Result<HoldState, Failure>> + Send;
 
     /// After the answer [`IntentState::Canceled`], a late confirm captures nothing.
     fn cancel_intent(
         &self,
         intent: &IntentId,
-    ) -> impl Future<Output = Result<Intent, ProcessorFailure>> + Send;
+    ) -> impl Future<Output = Result<Intent, Failure>> + Send;
 
     fn retrieve_intent(
         &self,
         intent: &IntentId,
-    ) -> impl Future<Output = Result<Intent, ProcessorFailure>> + Send;
+    ) -> impl Future<Output = Result<Intent, Failure>> + Send;
 
     /// The intents of a payment among all that were `created` in a period. Unlike the processor's search, its
     /// list is never behind.
@@ -248,42 +241,42 @@ pub trait CardProcessor: Send + Sync + 'static {
         &self,
         payment_id: PaymentId,
         created: Range<OffsetDateTime>,
-    ) -> impl Future<Output = Result<Vec<Intent>, ProcessorFailure>> + Send;
+    ) -> impl Future<Output = Result<Vec<Intent>, Failure>> + Send;
 
     /// The payment that an intent belongs to; `None` if Tercet did not create it.
     fn find_payment(
         &self,
         intent: &IntentId,
-    ) -> impl Future<Output = Result<Option<PaymentId>, ProcessorFailure>> + Send;
+    ) -> impl Future<Output = Result<Option<PaymentId>, Failure>> + Send;
 
     /// A repetition returns the first answer, even if the refund has changed its state since. Only
     /// [`list_refunds`](Self::list_refunds) shows the current state.
     fn create_refund(
         &self,
         refund: &NewRefund,
-    ) -> impl Future<Output = Result<CreatedRefund, ProcessorFailure>> + Send;
+    ) -> impl Future<Output = Result<CreatedRefund, Failure>> + Send;
 
     /// All refunds of a charge, including those that Tercet did not request.
     fn list_refunds(
         &self,
         intent: &IntentId,
-    ) -> impl Future<Output = Result<RefundList, ProcessorFailure>> + Send;
+    ) -> impl Future<Output = Result<RefundList, Failure>> + Send;
 
     /// The disputes of a charge, without inquiries, and the money that each has moved.
     fn list_disputes(
         &self,
         intent: &IntentId,
-    ) -> impl Future<Output = Result<Vec<Dispute>, ProcessorFailure>> + Send;
+    ) -> impl Future<Output = Result<Vec<Dispute>, Failure>> + Send;
 
     /// The events of all refunds and disputes from `since` on. The processor keeps them for 30 days.
     fn list_events(
         &self,
         since: OffsetDateTime,
-    ) -> impl Future<Output = Result<Vec<ProcessorEvent>, ProcessorFailure>> + Send;
+    ) -> impl Future<Output = Result<Vec<ProcessorEvent>, Failure>> + Send;
 
     /// The events that may have ended a challenge, from `since` on.
     fn list_challenge_events(
         &self,
         since: OffsetDateTime,
-    ) -> impl Future<Output = Result<Vec<ProcessorEvent>, ProcessorFailure>> + Send;
+    ) -> impl Future<Output = Result<Vec<ProcessorEvent>, Failure>> + Send;
 }

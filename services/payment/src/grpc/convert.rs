@@ -9,11 +9,13 @@ mod back_office {
     pub(super) mod pages;
 }
 
-pub use back_office::operator::{record_repayment, refund_part, reopen_payment};
-pub use back_office::pages::{
+pub(crate) use back_office::operator::{record_repayment, refund_part, reopen_payment};
+pub(crate) use back_office::pages::{
     PAGE_DEFAULT, PAGE_MAX, Query, list_failed_refunds, list_payments, page,
 };
 pub(crate) use commands::waiting_commands;
-pub use commands::{capture_payment, charge_payment, hold_payment, refund_payment, refund_return};
-pub use fields::payment_id;
-pub use responses::{details, dispute, dispute_state, payment, refund};
+pub(crate) use commands::{
+    capture_payment, charge_payment, hold_payment, refund_payment, refund_return,
+};
+pub(crate) use fields::payment_id;
+pub(crate) use responses::{details, dispute, dispute_state, payment, refund};

@@ -9,4 +9,4 @@ mod back_office {
     pub(super) mod admin;
 }
 
-pub use server::Server;
+pub(crate) use server::Server;

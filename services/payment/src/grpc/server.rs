@@ -5,8 +5,7 @@ use tercet_admin::{accepts_restored, reason_with_override};
 use tercet_contracts::{
     ERRORS,
     access::OPERATOR,
-    current::payment::v1::{self as pb, payment_service_server::PaymentService},
-    message,
+    payment::v1::{self as pb, payment_service_server::PaymentService},
 };
 use tercet_participant::protocol::command_ack;
 use tercet_service_kit::{
@@ -23,14 +22,14 @@ use crate::{
 };
 
 #[derive(Debug, Clone)]
-pub struct Server {
+pub(crate) struct Server {
     pub(super) app: App,
     gateway: HttpProcessor,
     secrets: ChallengeSecrets,
 }
 
 impl Server {
-    pub fn new(app: App, gateway: HttpProcessor) -> Self {
+    pub(crate) fn new(app: App, gateway: HttpProcessor) -> Self {
         let secrets = ChallengeSecrets::default();
         Self {
             app,
@@ -72,7 +71,7 @@ impl PaymentService for Server {
         let command = convert::charge_payment(&request)?;
         let ack = self.app.open_payment(command).await?;
         let ack = Some(command_ack(ack));
-        Ok(Response::new(message!(pb::ChargePaymentResponse { ack })))
+        Ok(Response::new(pb::ChargePaymentResponse { ack }))
     }
 
     async fn hold_payment(
@@ -83,10 +82,10 @@ impl PaymentService for Server {
         let (id, command_id) = (command.payment_id, command.command.command_id.clone());
         let ack = self.app.open_payment(command).await?;
         let progress = self.app.explain_ack(&ack, id, command_id).await?;
-        Ok(Response::new(message!(pb::HoldPaymentResponse {
+        Ok(Response::new(pb::HoldPaymentResponse {
             ack: Some(command_ack(ack)),
             waiting_reason: progress.reason,
-        })))
+        }))
     }
 
     async fn capture_payment(
@@ -95,7 +94,7 @@ impl PaymentService for Server {
     ) -> Result<Response<pb::CapturePaymentResponse>, Status> {
         let (command, id) = convert::capture_payment(&request)?;
         let ack = Some(command_ack(self.app.capture_payment(command, id).await?));
-        Ok(Response::new(message!(pb::CapturePaymentResponse { ack })))
+        Ok(Response::new(pb::CapturePaymentResponse { ack }))
     }
 
     async fn get_payment_challenge(
@@ -127,10 +126,10 @@ impl PaymentService for Server {
         let (id, command_id) = (command.payment_id, command.command.command_id.clone());
         let ack = self.app.refund_return(command).await?;
         let progress = self.app.explain_ack(&ack, id, command_id).await?;
-        Ok(Response::new(message!(pb::RefundReturnResponse {
+        Ok(Response::new(pb::RefundReturnResponse {
             ack: Some(command_ack(ack)),
             waiting_reason: progress.reason,
-        })))
+        }))
     }
 
     async fn refund_payment(
@@ -142,7 +141,10 @@ impl PaymentService for Server {
         let ack = self.app.refund_payment(command).await?;
         let progress = self.app.explain_ack(&ack, id, command_id).await?;
         let ack = Some(command_ack(ack));
-        let mut response = message!(pb::RefundPaymentResponse { ack });
+        let mut response = pb::RefundPaymentResponse {
+            ack,
+            ..Default::default()
+        };
         if progress.is_refusal {
             response.stuck_reason = progress.reason;
         } else {
@@ -157,9 +159,7 @@ impl PaymentService for Server {
     ) -> Result<Response<pb::GetEndedWaitsResponse>, Status> {
         let commands = convert::waiting_commands(request.get_ref())?;
         let command_ids = self.app.find_ended_waits(commands).await?;
-        Ok(Response::new(message!(pb::GetEndedWaitsResponse {
-            command_ids
-        })))
+        Ok(Response::new(pb::GetEndedWaitsResponse { command_ids }))
     }
 
     async fn refund_part(
@@ -172,7 +172,7 @@ impl PaymentService for Server {
             .await?;
         let refund = self.app.refund_part(request).await?;
         let refund = Some(convert::refund(&refund));
-        Ok(Response::new(message!(pb::RefundPartResponse { refund })))
+        Ok(Response::new(pb::RefundPartResponse { refund }))
     }
 
     async fn doubt_payment(
@@ -182,9 +182,7 @@ impl PaymentService for Server {
         let (id, action) = convert::reopen_payment(request.get_ref())?;
         let payment = self.app.reopen_closed_payment(id, action).await?;
         let payment = Some(convert::payment(payment));
-        Ok(Response::new(message!(pb::DoubtPaymentResponse {
-            payment
-        })))
+        Ok(Response::new(pb::DoubtPaymentResponse { payment }))
     }
 
     async fn record_repayment(
@@ -197,9 +195,7 @@ impl PaymentService for Server {
             .await?;
         let payment = self.app.save_repayment(request).await?;
         let payment = Some(convert::payment(payment));
-        Ok(Response::new(message!(pb::RecordRepaymentResponse {
-            payment
-        })))
+        Ok(Response::new(pb::RecordRepaymentResponse { payment }))
     }
 
     async fn get_payment(
@@ -226,9 +222,9 @@ impl PaymentService for Server {
     ) -> Result<Response<pb::ListFailedRefundsResponse>, Status> {
         let query = convert::list_failed_refunds(request.into_inner())?;
         let page = self.page(query).await?;
-        Ok(Response::new(message!(pb::ListFailedRefundsResponse {
+        Ok(Response::new(pb::ListFailedRefundsResponse {
             payments: page.payments,
             next_page_token: page.next_page_token,
-        })))
+        }))
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! `occurred_at` is left empty: the outbox sets it from the database's clock.
 
-use tercet_contracts::{current::events::v1 as pb, message};
+use tercet_contracts::events::v1 as pb;
 use tercet_participant::protocol::to_json;
 use tercet_participant::{Error, Event};
 use tercet_payment_model::MODEL;
@@ -18,7 +18,7 @@ const AGGREGATE: &str = MODEL.aggregate_type;
 /// The event's type and its payload.
 type Body = (String, serde_json::Value);
 
-pub fn event(event: &PaymentEvent) -> Result<Event, Error> {
+pub(crate) fn event(event: &PaymentEvent) -> Result<Event, Error> {
     let (event_type, payload) = body(event)?;
     Ok(Event::new(
         AGGREGATE,
@@ -33,29 +33,33 @@ fn body(event: &PaymentEvent) -> Result<Body, serde_json::Error> {
     let payment_id = event.payment_id.to_string();
     let order_id = event.order_id.to_string();
     match &event.kind {
-        EventKind::Challenged => to_json(&message!(pb::PaymentChallenged {
+        EventKind::Challenged => to_json(&pb::PaymentChallenged {
             payment_id,
             order_id,
-        })),
+            ..Default::default()
+        }),
         EventKind::Held { amount } => held_body(event, *amount),
         EventKind::Charged { amount } | EventKind::CapturedLate { amount } => {
-            to_json(&message!(pb::PaymentCharged {
+            to_json(&pb::PaymentCharged {
                 payment_id,
                 order_id,
                 amount_minor: amount.minor(),
                 currency: amount.currency().to_string(),
-            }))
+                ..Default::default()
+            })
         }
-        EventKind::Declined { reason } => to_json(&message!(pb::PaymentDeclined {
+        EventKind::Declined { reason } => to_json(&pb::PaymentDeclined {
             payment_id,
             order_id,
             reason: reason.to_string(),
-        })),
-        EventKind::Voided { changed } => to_json(&message!(pb::PaymentVoided {
+            ..Default::default()
+        }),
+        EventKind::Voided { changed } => to_json(&pb::PaymentVoided {
             payment_id,
             order_id,
             changed: *changed,
-        })),
+            ..Default::default()
+        }),
         EventKind::Refunded { amount, changed } => {
             refunded_body(event, amount.minor(), amount.currency(), *changed, 0)
         }
@@ -73,16 +77,18 @@ fn body(event: &PaymentEvent) -> Result<Body, serde_json::Error> {
             *changed,
             *owed_minor,
         ),
-        EventKind::RefundDelayed { reason } => to_json(&message!(pb::RefundDelayed {
+        EventKind::RefundDelayed { reason } => to_json(&pb::RefundDelayed {
             payment_id,
             order_id,
             reason: reason.to_string(),
-        })),
-        EventKind::RefundRefused { reason, .. } => to_json(&message!(pb::RefundRefused {
+            ..Default::default()
+        }),
+        EventKind::RefundRefused { reason, .. } => to_json(&pb::RefundRefused {
             payment_id,
             order_id,
             reason: reason.to_string(),
-        })),
+            ..Default::default()
+        }),
         EventKind::RefundFailed {
             amount,
             reason,
@@ -95,25 +101,26 @@ fn body(event: &PaymentEvent) -> Result<Body, serde_json::Error> {
 }
 
 fn totals(event: &PaymentEvent) -> pb::RefundTotals {
-    message!(pb::RefundTotals {
+    pb::RefundTotals {
         paid_back_minor: event.balance.paid_back(),
         owed_minor: event.balance.owed,
         version: event.version,
-    })
+    }
 }
 
 fn pending_body(
     event: &PaymentEvent,
     pending: tercet_money::Money,
 ) -> Result<Body, serde_json::Error> {
-    to_json(&message!(pb::PendingRefundsChanged {
+    to_json(&pb::PendingRefundsChanged {
         payment_id: event.payment_id.to_string(),
         order_id: event.order_id.to_string(),
         amount_minor: pending.minor,
         currency: pending.currency.to_string(),
         withdrawn_minor: event.balance.withdrawn(),
         totals: Some(totals(event)),
-    }))
+        ..Default::default()
+    })
 }
 
 fn failed_body(
@@ -122,7 +129,7 @@ fn failed_body(
     reason: &Reason,
     owed_minor: i64,
 ) -> Result<Body, serde_json::Error> {
-    to_json(&message!(pb::RefundFailed {
+    to_json(&pb::RefundFailed {
         payment_id: event.payment_id.to_string(),
         order_id: event.order_id.to_string(),
         amount_minor: amount.minor(),
@@ -132,27 +139,30 @@ fn failed_body(
         withdrawn_minor: event.balance.withdrawn(),
         totals: Some(totals(event)),
         credited_minor: event.balance.credited(),
-    }))
+        ..Default::default()
+    })
 }
 
 fn resolved_body(event: &PaymentEvent, repaid: Option<Money>) -> Result<Body, serde_json::Error> {
-    to_json(&message!(pb::FailedRefundResolved {
+    to_json(&pb::FailedRefundResolved {
         payment_id: event.payment_id.to_string(),
         order_id: event.order_id.to_string(),
         repaid_minor: repaid.map_or(0, Money::minor),
         currency: repaid.map_or(String::new(), |amount| amount.currency().to_string()),
         withdrawn_minor: event.balance.withdrawn(),
         totals: Some(totals(event)),
-    }))
+        ..Default::default()
+    })
 }
 
 fn held_body(event: &PaymentEvent, amount: Money) -> Result<Body, serde_json::Error> {
-    to_json(&message!(pb::PaymentHeld {
+    to_json(&pb::PaymentHeld {
         payment_id: event.payment_id.to_string(),
         order_id: event.order_id.to_string(),
         amount_minor: amount.minor(),
         currency: amount.currency().to_string(),
-    }))
+        ..Default::default()
+    })
 }
 
 fn refunded_body(
@@ -162,7 +172,7 @@ fn refunded_body(
     changed: bool,
     owed_minor: i64,
 ) -> Result<Body, serde_json::Error> {
-    to_json(&message!(pb::PaymentRefunded {
+    to_json(&pb::PaymentRefunded {
         payment_id: event.payment_id.to_string(),
         order_id: event.order_id.to_string(),
         amount_minor,
@@ -172,7 +182,8 @@ fn refunded_body(
         withdrawn_minor: event.balance.withdrawn(),
         totals: Some(totals(event)),
         credited_minor: event.balance.credited(),
-    }))
+        ..Default::default()
+    })
 }
 
 fn dispute_body(event: &PaymentEvent, dispute: &Dispute) -> Result<Body, serde_json::Error> {
@@ -182,7 +193,7 @@ fn dispute_body(event: &PaymentEvent, dispute: &Dispute) -> Result<Body, serde_j
     let amount_minor = dispute.amount.minor();
     let currency = dispute.amount.currency();
     match dispute.state {
-        DisputeState::Open => to_json(&message!(pb::DisputeOpened {
+        DisputeState::Open => to_json(&pb::DisputeOpened {
             payment_id,
             order_id,
             dispute_id,
@@ -191,8 +202,9 @@ fn dispute_body(event: &PaymentEvent, dispute: &Dispute) -> Result<Body, serde_j
             reason: dispute.reason.to_string(),
             withdrawn_minor: event.balance.withdrawn(),
             totals: Some(totals(event)),
-        })),
-        DisputeState::Won | DisputeState::Lost => to_json(&message!(pb::DisputeClosed {
+            ..Default::default()
+        }),
+        DisputeState::Won | DisputeState::Lost => to_json(&pb::DisputeClosed {
             payment_id,
             order_id,
             dispute_id,
@@ -201,6 +213,7 @@ fn dispute_body(event: &PaymentEvent, dispute: &Dispute) -> Result<Body, serde_j
             won: dispute.state == DisputeState::Won,
             withdrawn_minor: event.balance.withdrawn(),
             totals: Some(totals(event)),
-        })),
+            ..Default::default()
+        }),
     }
 }

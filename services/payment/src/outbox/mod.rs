@@ -4,7 +4,7 @@
 //! mostly in `app/transition.rs`. An event that answers a saga's command is that command's *outcome*.
 //! The relay of `tercet-outbox` sends the row to Kafka after the commit, and again after a crash if it must.
 
-pub mod events;
+pub(crate) mod events;
 
 /// The `source` of this service's events, as `CloudEvents` defines it.
 pub(crate) const SOURCE: &str = "//tercet/payment";

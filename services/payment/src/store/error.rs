@@ -4,7 +4,7 @@ use crate::domain::{InvalidTransition, PaymentId, RefundId, Status};
 
 /// After any of these, the transaction must be rolled back.
 #[derive(Debug, thiserror::Error)]
-pub enum StoreError {
+pub(crate) enum StoreError {
     #[error("database error")]
     Database(#[from] sqlx::Error),
     #[error("command guard error")]
@@ -41,7 +41,7 @@ pub enum StoreError {
 
 impl StoreError {
     /// Whether the same call can succeed later.
-    pub fn is_transient(&self) -> bool {
+    pub(crate) fn is_transient(&self) -> bool {
         match self {
             Self::Database(error) => tercet_service_kit::database::is_transient(error),
             Self::Guard(_) | Self::Outbox(_) | Self::StatusChanged { .. } => true,

@@ -5,20 +5,20 @@ use tercet_statements::Statement;
 use time::OffsetDateTime;
 
 use crate::{
-    domain::{ApiOperation, PaymentId, ProcessorCall},
+    domain::{Operation, PaymentId, ProcessorCall},
     store::{StoreError, column},
 };
 
 /// A call that belongs to the attempt with this number.
 #[derive(Debug, Clone, Copy)]
-pub struct LoggedCall<'a> {
+pub(crate) struct LoggedCall<'a> {
     pub payment_id: PaymentId,
     pub attempt: i32,
     pub call: &'a ProcessorCall,
 }
 
 /// Inserts `calls`, in the transaction of their results.
-pub fn record(statement: &mut Statement, calls: &[LoggedCall<'_>]) {
+pub(crate) fn record(statement: &mut Statement, calls: &[LoggedCall<'_>]) {
     if calls.is_empty() {
         return;
     }
@@ -38,7 +38,7 @@ pub fn record(statement: &mut Statement, calls: &[LoggedCall<'_>]) {
 
 /// Whether every attempt before `attempt` has saved its calls, and none came further than the create. Of a payment
 /// that is older than the server's process the log proves nothing: the database may have been restored.
-pub async fn all_ended_at_create(
+pub(crate) async fn all_ended_at_create(
     conn: &mut PgConnection,
     id: PaymentId,
     attempt: i32,
@@ -51,13 +51,13 @@ pub async fn all_ended_at_create(
            FROM gateway_attempts WHERE payment_id = $1",
     );
     let ended = ended.bind(id.uuid()).bind(attempt);
-    let ended = ended.bind(ApiOperation::CreateIntent.as_str());
+    let ended = ended.bind(Operation::CreateIntent.as_str());
     Ok(ended.fetch_one(conn).await?)
 }
 
 /// A call as it is stored.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct StoredCall {
+pub(crate) struct StoredCall {
     pub operation: String,
     pub result: String,
     pub detail: Option<String>,
@@ -66,7 +66,7 @@ pub struct StoredCall {
 }
 
 /// The latest calls for a payment, oldest first.
-pub async fn latest(
+pub(crate) async fn latest(
     conn: &mut PgConnection,
     id: PaymentId,
     limit: i64,
@@ -89,7 +89,7 @@ pub async fn latest(
 }
 
 /// The number of all calls for a payment.
-pub async fn count(conn: &mut PgConnection, id: PaymentId) -> Result<i64, StoreError> {
+pub(crate) async fn count(conn: &mut PgConnection, id: PaymentId) -> Result<i64, StoreError> {
     let count = sqlx::query_scalar("SELECT count(*) FROM gateway_attempts WHERE payment_id = $1");
     Ok(count.bind(id.uuid()).fetch_one(conn).await?)
 }

@@ -14,7 +14,7 @@ use tercet_service_kit::page_token::TimePosition;
 
 pub(crate) use self::lease::{OLDEST_DUE, release_first_claims, resume};
 use self::row::{columns, record};
-pub use self::{
+pub(crate) use self::{
     lease::{Lease, Phase, claim_due, renew_lease, retry_now},
     row::Record,
     update::{Change, update, update_all, update_amounts, update_in},
@@ -29,7 +29,7 @@ use crate::{
 
 /// A payment that is about to be charged.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NewPayment {
+pub(crate) struct NewPayment {
     pub id: PaymentId,
     pub order_id: OrderId,
     pub amount: Money,
@@ -42,7 +42,7 @@ pub struct NewPayment {
 
 /// Inserts payments to charge, leased to the caller. If the caller's process dies, another worker claims them
 /// when the lease expires.
-pub async fn insert_all(
+pub(crate) async fn insert_all(
     conn: &mut PgConnection,
     new: &[NewPayment],
     lease: &Lease,
@@ -97,7 +97,7 @@ pub async fn insert_all(
 }
 
 /// Inserts a VOIDED payment of version 1 for an undo that arrived before its charge.
-pub async fn insert_tombstone(
+pub(crate) async fn insert_tombstone(
     conn: &mut PgConnection,
     id: PaymentId,
     order_id: OrderId,
@@ -122,7 +122,7 @@ fn insert_error(error: sqlx::Error, id: PaymentId) -> StoreError {
 
 /// The payments, locked. Before them, the guards of `charges` and of their undos are locked: in this order, to
 /// avoid deadlocks.
-pub async fn lock_all(
+pub(crate) async fn lock_all(
     conn: &mut PgConnection,
     ids: &[PaymentId],
     charges: &[&CommandRef],
@@ -164,7 +164,10 @@ fn by_id(rows: &[PgRow]) -> Result<HashMap<PaymentId, Record>, StoreError> {
 }
 
 /// The payment, not locked.
-pub async fn find(conn: &mut PgConnection, id: PaymentId) -> Result<Option<Record>, StoreError> {
+pub(crate) async fn find(
+    conn: &mut PgConnection,
+    id: PaymentId,
+) -> Result<Option<Record>, StoreError> {
     let row = sqlx::query(concat!(
         "SELECT ",
         columns!(),
@@ -176,14 +179,14 @@ pub async fn find(conn: &mut PgConnection, id: PaymentId) -> Result<Option<Recor
 
 /// Which payments to list.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Filter {
+pub(crate) struct Filter {
     pub status: Option<Status>,
     /// Only those whose customer waits for the money of a failed refund.
     pub refund_failed: bool,
 }
 
 /// At most `limit` payments after the position `after`, newest first.
-pub async fn list(
+pub(crate) async fn list(
     conn: &mut PgConnection,
     filter: Filter,
     after: Option<TimePosition>,
@@ -212,7 +215,7 @@ pub async fn list(
 
 /// Saves an undo that must wait for the open charge or for an operator's refund. A worker's lease is not
 /// changed: its owner finds the undo when it records the result of its attempt.
-pub async fn save_waiting_undo(
+pub(crate) async fn save_waiting_undo(
     conn: &mut PgConnection,
     id: PaymentId,
     undo: &CommandRef,
@@ -236,7 +239,7 @@ pub async fn save_waiting_undo(
 
 /// The age in seconds of the oldest charge without a known outcome, the number of payments with a failed refund,
 /// that of the open disputes, and the age of the oldest pending refund.
-pub async fn measure(conn: &mut PgConnection) -> Result<(f64, f64, f64, f64), StoreError> {
+pub(crate) async fn measure(conn: &mut PgConnection) -> Result<(f64, f64, f64, f64), StoreError> {
     Ok(sqlx::query_as(
         "SELECT coalesce(extract(epoch FROM now() - min(created_at)), 0)::float8,
                 (SELECT count(*) FROM payments WHERE owed_minor > 0)::float8,

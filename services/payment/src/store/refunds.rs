@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use sqlx::{PgConnection, Row as _, postgres::PgRow};
-pub use tercet_payment_model::PartialRefundState;
+pub(crate) use tercet_payment_model::PartialRefundState;
 use tercet_payment_model::recovery::new_remainder_id;
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -19,7 +19,7 @@ use crate::{
 
 /// A refund as its operator sees it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PartialRefund {
+pub(crate) struct PartialRefund {
     pub id: RefundId,
     pub payment_id: PaymentId,
     pub amount: Money,
@@ -30,7 +30,7 @@ pub struct PartialRefund {
 
 /// A refund that is about to be requested.
 #[derive(Debug, Clone, Copy)]
-pub struct NewRefund<'a> {
+pub(crate) struct NewRefund<'a> {
     pub id: RefundId,
     pub payment: &'a Payment,
     pub amount_minor: i64,
@@ -39,7 +39,7 @@ pub struct NewRefund<'a> {
 
 impl<'a> NewRefund<'a> {
     /// Of everything that was captured and not refunded.
-    pub fn of_remainder(payment: &'a Payment, origin: Origin) -> Self {
+    pub(crate) fn of_remainder(payment: &'a Payment, origin: Origin) -> Self {
         Self {
             id: new_remainder_id().into(),
             payment,
@@ -55,7 +55,10 @@ impl<'a> NewRefund<'a> {
 }
 
 /// Inserts open refunds of different payments. Their keys follow those that earlier refunds of sagas have spent.
-pub async fn insert_all(conn: &mut PgConnection, new: &[NewRefund<'_>]) -> Result<(), StoreError> {
+pub(crate) async fn insert_all(
+    conn: &mut PgConnection,
+    new: &[NewRefund<'_>],
+) -> Result<(), StoreError> {
     let Some(first) = new.first() else {
         return Ok(());
     };
@@ -121,7 +124,7 @@ pub(crate) async fn is_return_decided(
 }
 
 /// The open refund of the payment.
-pub async fn find_open(
+pub(crate) async fn find_open(
     conn: &mut PgConnection,
     payment_id: PaymentId,
 ) -> Result<Option<Refund>, StoreError> {
@@ -152,7 +155,7 @@ pub async fn find_open(
 }
 
 /// The refund, open or closed.
-pub async fn find(
+pub(crate) async fn find(
     conn: &mut PgConnection,
     id: RefundId,
 ) -> Result<Option<PartialRefund>, StoreError> {
@@ -208,7 +211,7 @@ pub(super) fn amount(row: &PgRow, table: &'static str) -> Result<Money, StoreErr
 }
 
 /// Closes open refunds, and returns those that were not closed before.
-pub async fn close_all(
+pub(crate) async fn close_all(
     conn: &mut PgConnection,
     refunds: &[(RefundId, PartialRefundState, Option<&str>)],
 ) -> Result<HashSet<RefundId>, StoreError> {
@@ -273,7 +276,7 @@ pub(crate) async fn set_amount(
 
 /// An open refund that waits for the processor.
 #[derive(Debug, Clone)]
-pub struct PendingRefund {
+pub(crate) struct PendingRefund {
     pub id: RefundId,
     pub amount_minor: i64,
     pub reason: Option<String>,
@@ -281,7 +284,7 @@ pub struct PendingRefund {
 }
 
 /// Saves that the open refund waits for the processor.
-pub async fn mark_pending(
+pub(crate) async fn mark_pending(
     conn: &mut PgConnection,
     id: RefundId,
     reason: Option<&Reason>,
@@ -298,7 +301,7 @@ pub async fn mark_pending(
 }
 
 /// The open refund of the payment, if it waits for the processor.
-pub async fn find_pending(
+pub(crate) async fn find_pending(
     conn: &mut PgConnection,
     payment_id: PaymentId,
 ) -> Result<Option<PendingRefund>, StoreError> {

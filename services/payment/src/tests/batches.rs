@@ -4,7 +4,10 @@ use futures::future::join_all;
 use uuid::Uuid;
 
 use super::fixture::{AMOUNT, Fixture, Instance, Saga, assert_accepted};
-use crate::{Ack, Error, StoreError, app::OpenPayment};
+use crate::{
+    app::{Ack, Error, OpenPayment},
+    store::StoreError,
+};
 
 const CARD: &str = "pm_card_visa";
 

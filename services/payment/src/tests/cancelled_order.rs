@@ -9,7 +9,7 @@ use super::{
     fixture::{AMOUNT, Fixture, Saga, WITHIN, assert_accepted},
     refund_part::partial_refund,
 };
-use crate::{Ack, Error};
+use crate::app::{Ack, Error};
 
 #[tokio::test]
 async fn cancel_refunds_everything_and_replies_to_its_saga() {

@@ -2,7 +2,7 @@ use tokio::task::JoinSet;
 use uuid::Uuid;
 
 use super::fixture::{AMOUNT, Fixture, Saga, assert_accepted};
-use crate::{Ack, Error};
+use crate::app::{Ack, Error};
 
 #[tokio::test]
 async fn charge_is_accepted_before_the_processor_is_called() {

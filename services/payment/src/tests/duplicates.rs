@@ -2,7 +2,7 @@
 //! returns its stored outcome, an open one is in progress, and no money moves twice.
 
 use super::fixture::{Fixture, PublishedEvent, Saga};
-use crate::{Ack, Error};
+use crate::app::{Ack, Error};
 
 /// The reply to a duplicate.
 #[derive(Debug, Clone, Copy, PartialEq)]

@@ -11,8 +11,9 @@ use super::{
     scene::Scene,
 };
 use crate::{
-    Ack, Error, Filter, PartialRefundState, RecordRepayment,
+    app::{Ack, Error, RecordRepayment},
     domain::{RepaymentRejected, Status},
+    store::{payments::Filter, refunds::PartialRefundState},
 };
 
 const REFUNDED: &str = "ORDERS < PROCESSOR 3680";

@@ -16,12 +16,11 @@ use uuid::Uuid;
 pub(crate) use super::shared::{AMOUNT, STEP, Saga, WITHIN};
 use super::sim::{Account, Sim};
 use crate::{
-    Ack, App, Error, Lease, QueueReceiver, RefundPayment, Worker,
-    app::OpenPayment,
+    app::{Ack, App, Error, OpenPayment, QueueReceiver, RefundPayment, Worker, worker_queue},
     domain::{Currency, Money, PaymentMethod},
     gateway::HttpProcessor,
     startup::MIGRATIONS,
-    worker_queue,
+    store::payments::Lease,
 };
 
 pub(crate) const TOPIC: &str = "test.payment.events.v1";

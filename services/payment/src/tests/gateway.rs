@@ -12,8 +12,8 @@ use super::{
 use crate::{
     domain::{Currency, Money, PaymentId, PaymentMethod, RefundId, RefundState},
     gateway::{
-        CardKind, CardProcessor as _, FailureCause, HttpProcessor, IntentId, IntentRequest,
-        IntentState, NewRefund, ProcessorFailure,
+        CardKind, Failure, FailureCause, Gateway as _, HttpProcessor, IntentId, IntentRequest,
+        IntentState, NewRefund,
     },
 };
 
@@ -71,7 +71,7 @@ async fn minimum_is_that_of_the_accounts_settlement_currency() {
         let mut new = new_intent(payment);
         new.amount = Money::new(minor, Currency::parse(code).unwrap()).unwrap();
         let created = gateway.create_intent(&new).await;
-        let is_refused = matches!(&created, Err(ProcessorFailure::Refused { reason, .. })
+        let is_refused = matches!(&created, Err(Failure::Refused { reason, .. })
             if reason.as_str() == "AMOUNT_TOO_SMALL");
         assert_ne!(is_refused, is_accepted, "{key} {code}: {created:?}");
         let intents = sim.account(payment.uuid()).await.intents;
@@ -89,7 +89,7 @@ async fn currency_with_other_minor_units_is_refused_and_not_sent() {
         new.amount = Money::new(500, Currency::parse(code).unwrap()).unwrap();
         let refused = gateway.create_intent(&new).await;
         assert!(
-            matches!(&refused, Err(ProcessorFailure::Refused { reason, .. })
+            matches!(&refused, Err(Failure::Refused { reason, .. })
                 if reason.as_str() == "CURRENCY_NOT_SUPPORTED"),
             "{refused:?}"
         );
@@ -135,7 +135,7 @@ async fn not_found_and_refused_connections_are_unknown_outcomes() {
         connected.retrieve_intent(&missing).await,
     ];
     for answer in answers {
-        let Err(ProcessorFailure::Unknown { cause, .. }) = answer else {
+        let Err(Failure::Unknown { cause, .. }) = answer else {
             panic!("{answer:?}")
         };
         assert_eq!(cause, FailureCause::Inconclusive);
@@ -145,7 +145,7 @@ async fn not_found_and_refused_connections_are_unknown_outcomes() {
     let answer = disconnected.retrieve_intent(&missing).await;
     assert!(matches!(
         answer,
-        Err(ProcessorFailure::Unknown {
+        Err(Failure::Unknown {
             cause: FailureCause::NotSent,
             ..
         })
@@ -181,10 +181,8 @@ async fn refund_is_listed_with_our_id() {
         ..refund
     };
     let refused = gateway.create_refund(&again).await;
-    assert!(
-        matches!(refused, Err(ProcessorFailure::Refused { reason, .. })
-        if reason.as_str() == "CHARGE_ALREADY_REFUNDED")
-    );
+    assert!(matches!(refused, Err(Failure::Refused { reason, .. })
+        if reason.as_str() == "CHARGE_ALREADY_REFUNDED"));
 }
 
 #[test]

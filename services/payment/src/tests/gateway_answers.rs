@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     domain::PaymentId,
-    gateway::{CardKind, CardProcessor as _, FailureCause, ProcessorFailure},
+    gateway::{CardKind, Failure, FailureCause, Gateway as _},
 };
 
 /// How the adapter interprets the answer.
@@ -73,7 +73,7 @@ async fn malformed_answers_are_unknown_outcomes_in_bounded_time_and_memory() {
         )
         .await;
         let answer = answer.unwrap_or_else(|_| panic!("{fault:?} is waited for"));
-        let Err(ProcessorFailure::Unknown { cause, detail }) = answer else {
+        let Err(Failure::Unknown { cause, detail }) = answer else {
             panic!("{fault:?} was interpreted as {answer:?}")
         };
         assert_eq!(cause, expected_cause(fault), "{fault:?}: {detail}");

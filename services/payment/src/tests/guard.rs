@@ -7,7 +7,7 @@ use tercet_command_guard::{admit_backward, admit_forward};
 use tercet_testbed::eventually;
 
 use super::fixture::{Fixture, Saga, WITHIN, assert_accepted};
-use crate::{Ack, App, Error};
+use crate::app::{Ack, App, Error};
 
 async fn session_waits_for_a_lock(fixture: &Fixture) {
     eventually("a session waits for a lock", WITHIN, async || {

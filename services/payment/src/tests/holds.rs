@@ -5,12 +5,8 @@ use std::time::Duration;
 use serde_json::Value;
 use tercet_contracts::{
     command::command_id,
-    current::{
-        self,
-        payment::v1::{CapturePaymentRequest, HoldPaymentRequest, payment::State},
-        saga::v1::{CommandContext, Direction},
-    },
-    message,
+    payment::v1::{CapturePaymentRequest, HoldPaymentRequest, payment::State},
+    saga::v1::{CommandContext, Direction},
 };
 use tercet_service_kit::client::request;
 use tercet_testbed::eventually;
@@ -22,7 +18,7 @@ use super::{
     rpc::{self, answered},
     startup::Service,
 };
-use crate::gateway::{CardProcessor as _, HoldCall, HoldState, IntentId};
+use crate::gateway::{Gateway as _, HoldCall, HoldState, IntentId};
 
 const CHALLENGED: &str = "pm_card_threeDSecure2Required";
 const RETURN_URL: &str = "https://shop.example/paid";
@@ -33,9 +29,18 @@ impl Service {
     }
 
     async fn hold_returning_to(&self, saga: Saga, card: &str, url: &str) -> Saga {
-        let mut hold: HoldPaymentRequest = current::convert(&rpc::charge(saga, card)).unwrap();
-        url.clone_into(&mut hold.return_url);
-        hold.challenge_ttl = Some(Duration::from_hours(1).into());
+        let charge = rpc::charge(saga, card);
+        let hold = HoldPaymentRequest {
+            context: charge.context,
+            payment_id: charge.payment_id,
+            order_id: charge.order_id,
+            amount_minor: charge.amount_minor,
+            currency: charge.currency,
+            payment_method: charge.payment_method,
+            return_url: url.to_owned(),
+            challenge_ttl: Some(Duration::from_hours(1).into()),
+            ..Default::default()
+        };
         let call = async || {
             self.client
                 .clone()
@@ -59,10 +64,10 @@ impl Service {
             step,
             ..rpc::context(saga, Direction::Forward)
         };
-        let capture = message!(CapturePaymentRequest {
+        let capture = CapturePaymentRequest {
             context: Some(context),
-            payment_id: saga.payment.to_string()
-        });
+            payment_id: saga.payment.to_string(),
+        };
         let call = async || {
             let request = request(capture.clone(), WITHIN);
             self.client.clone().capture_payment(request).await

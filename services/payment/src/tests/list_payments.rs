@@ -1,7 +1,7 @@
 use tercet_service_kit::page_token::TimePosition;
 
 use super::fixture::{Fixture, Saga};
-use crate::{Filter, domain::Status};
+use crate::{domain::Status, store::payments::Filter};
 
 fn only(status: Status) -> Filter {
     Filter {

@@ -10,7 +10,7 @@ use super::{
     scene::Scene,
     sim::Sim,
 };
-use crate::gateway::{CardProcessor as _, HttpProcessor};
+use crate::gateway::{Gateway as _, HttpProcessor};
 
 const RESTRICTED: &str = "rk_test_sesame";
 

@@ -10,8 +10,9 @@ use super::{
 };
 use crate::{
     domain::PaymentId,
-    gateway::{API_VERSION, CardKind, CardProcessor as _},
+    gateway::{CardKind, Gateway as _},
 };
+use tercet_payment_model::API_VERSION;
 
 const NEEDS_3DS: &str = "pm_card_authenticationRequired";
 const FORGET_KEY: &str = "UPDATE payments SET created_at = now() - interval '23 hours 1 minute',

@@ -7,7 +7,7 @@ use serde_json::Value;
 use tercet_testbed::eventually;
 
 use super::fixture::{Fixture, Saga, WITHIN};
-use crate::App;
+use crate::app::App;
 
 /// Those of a sandbox.
 const LIMITS: &str = "account=25&endpoint=25";

@@ -5,8 +5,9 @@ use uuid::Uuid;
 
 use super::fixture::{AMOUNT, Fixture, Saga, WITHIN, eur};
 use crate::{
-    App, Error, PartialRefund, PartialRefundState as State, RefundPart,
+    app::{App, Error, RefundPart},
     domain::{OperatorAction, RefundId, RefundRejected, Remark},
+    store::refunds::{PartialRefund, PartialRefundState as State},
 };
 
 pub(crate) fn partial_refund(saga: Saga, minor: i64) -> RefundPart {

@@ -7,7 +7,7 @@ use super::{
     scene::Scene,
     sim::LATE,
 };
-use crate::{Ack, Error};
+use crate::app::{Ack, Error};
 
 #[tokio::test]
 async fn charge_is_refunded_once_with_the_payment_id_as_key() {

@@ -7,7 +7,7 @@ use super::{
     refund_part::partial_refund,
     scene::Scene,
 };
-use crate::{Ack, RefundPayment};
+use crate::app::{Ack, RefundPayment};
 
 impl Scene {
     async fn begin_return(&self, share: i64) -> RefundPayment {

@@ -6,7 +6,7 @@ use super::{
     gateway::{gateway, new_intent},
     scene::Scene,
 };
-use crate::gateway::{CardKind, CardProcessor as _, IntentState};
+use crate::gateway::{CardKind, Gateway as _, IntentState};
 
 const REFUSED: &str = "pm_sim_confirm_refused";
 

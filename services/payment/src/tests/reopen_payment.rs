@@ -2,7 +2,7 @@
 
 use super::fixture::{Fixture, Saga};
 use crate::{
-    Error,
+    app::Error,
     domain::{OperatorAction, Remark},
 };
 

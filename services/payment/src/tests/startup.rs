@@ -6,15 +6,11 @@ use std::{
 
 use clap::Parser as _;
 use tercet_contracts::{
-    current::{
-        events::v1::PaymentCharged,
-        payment::v1::{
-            self as pb, payment::State as PaymentState,
-            payment_service_client::PaymentServiceClient,
-        },
-        saga::v1::{CommandAck, Direction, command_ack::State},
+    events::v1::PaymentCharged,
+    payment::v1::{
+        self as pb, payment::State as PaymentState, payment_service_client::PaymentServiceClient,
     },
-    message,
+    saga::v1::{CommandAck, Direction, command_ack::State},
 };
 use tercet_grpc_status::{Code, Decoded, decode};
 use tercet_service_kit::{
@@ -104,7 +100,7 @@ impl Service {
 
     pub(crate) async fn get(&self, saga: Saga) -> pb::Payment {
         let payment_id = saga.payment.to_string();
-        let request = message!(pb::GetPaymentRequest { payment_id });
+        let request = pb::GetPaymentRequest { payment_id };
         let call = async || self.client.clone().get_payment(request.clone()).await;
         answered(call).await.unwrap().payment.unwrap()
     }
@@ -204,11 +200,11 @@ async fn payments_are_returned_with_their_state_and_listed_by_it() {
     let account = service.sim.account(sagas[1].payment).await;
     assert_eq!(refunded.gateway_payment_id, account.intents[0]["id"]);
 
-    let mut page = message!(pb::ListPaymentsRequest {
+    let mut page = pb::ListPaymentsRequest {
         page_size: 1,
         page_token: String::new(),
         state: PaymentState::Charged.into(),
-    });
+    };
     let mut seen = Vec::new();
     loop {
         let answer = service.client.list_payments(page.clone()).await.unwrap();
@@ -301,9 +297,9 @@ async fn rejected_calls_have_a_reason() {
     let fields: Vec<_> = error.violations.iter().map(|v| v.field.as_str()).collect();
     assert_eq!(fields, ["context.direction", "context.command_id"]);
 
-    let missing = message!(pb::GetPaymentRequest {
+    let missing = pb::GetPaymentRequest {
         payment_id: saga.payment.to_string(),
-    });
+    };
     let (code, reason, error) = rejection(client.get_payment(missing).await);
     assert_eq!(
         (code, reason.as_str()),

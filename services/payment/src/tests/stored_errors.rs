@@ -5,7 +5,7 @@ use super::{
     fixture::{Fixture, Saga},
     refund_part::{partial_refund, wait_for_result},
 };
-use crate::PartialRefundState;
+use crate::store::refunds::PartialRefundState;
 
 #[tokio::test]
 async fn create_with_a_stored_500_uses_the_next_key() {

@@ -19,10 +19,7 @@ use super::{
 };
 use crate::{
     domain::{PaymentId, PaymentMethod, RefundId},
-    gateway::{
-        CardKind, CardProcessor as _, HoldCall, IntentId, IntentRequest, NewRefund,
-        ProcessorFailure,
-    },
+    gateway::{CardKind, Failure, Gateway as _, HoldCall, IntentId, IntentRequest, NewRefund},
 };
 
 /// The mock runs until the value is dropped.
@@ -46,11 +43,10 @@ async fn start() -> (Child, String) {
 
 /// The mock rejects calls that the description does not allow. It stores nothing and returns examples, so
 /// most answers are about another object.
-fn assert_allowed<T: Debug>(call: &str, answer: Result<T, ProcessorFailure>) {
+fn assert_allowed<T: Debug>(call: &str, answer: Result<T, Failure>) {
     match answer {
         Ok(_) => {}
-        Err(ProcessorFailure::Unknown { detail, .. })
-            if detail.contains("about another object") => {}
+        Err(Failure::Unknown { detail, .. }) if detail.contains("about another object") => {}
         Err(failure) => panic!("{call}: {failure:?}"),
     }
 }

@@ -9,7 +9,7 @@ use futures::future::join_all;
 use tercet_testbed::{eventually, print_line, short_or_long};
 
 use super::fixture::{Fixture, Saga, WITHIN};
-use crate::App;
+use crate::app::App;
 
 const CALLERS: [u32; 5] = [1, 4, 8, 32, 128];
 /// The unit of CPU times in /proc on Linux.

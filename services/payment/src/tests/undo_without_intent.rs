@@ -6,7 +6,7 @@ use super::{
     fixture::{ClosedPort, Fixture, Saga, TIMEOUT, WITHIN},
     gateway::{gateway, new_intent},
 };
-use crate::gateway::{CardKind, CardProcessor as _};
+use crate::gateway::{CardKind, Gateway as _};
 
 const CARD: &str = "pm_card_visa";
 

@@ -13,7 +13,7 @@ use super::{
     fixture::{AMOUNT, WITHIN},
     scene::Scene,
 };
-use crate::Webhooks;
+use crate::webhooks::Webhooks;
 
 const SECRET: &str = "whsec_new";
 const EVENTS: &str = "SELECT count(*) FROM processor_events";

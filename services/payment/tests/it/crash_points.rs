@@ -3,16 +3,13 @@
 use std::{net::SocketAddr, path::PathBuf, process::ExitCode};
 
 use tercet_contracts::{
-    current::{
-        payment::v1::{
-            GetPaymentRequest, RefundPartRequest, payment::State,
-            payment_service_client::PaymentServiceClient, refund,
-        },
-        saga::v1::command_ack,
+    payment::v1::{
+        GetPaymentRequest, RefundPartRequest, payment::State,
+        payment_service_client::PaymentServiceClient, refund,
     },
-    message,
+    saga::v1::command_ack,
 };
-use tercet_payment::startup::MIGRATIONS;
+use tercet_payment::MIGRATIONS;
 use tercet_service_kit::{admin_http::healthcheck, client};
 use tercet_testbed::{
     eventually, kafka,
@@ -105,9 +102,9 @@ impl Service {
     async fn wait_for(&mut self, saga: Saga, state: State) {
         let client = self.client.clone();
         eventually(&format!("{state:?}"), WITHIN, async || {
-            let request = message!(GetPaymentRequest {
+            let request = GetPaymentRequest {
                 payment_id: saga.payment.to_string(),
-            });
+            };
             let call = async || client.clone().get_payment(request.clone()).await;
             let payment = rpc::answered(call).await.unwrap().payment.unwrap();
             (payment.state() == state).then_some(())
@@ -220,14 +217,14 @@ async fn partial_refund_with_crash_at(point: &str) {
     let saga = Saga::new();
     service.charge(saga, "pm_card_visa").await;
     service.wait_for(saga, State::Charged).await;
-    let part = message!(RefundPartRequest {
+    let part = RefundPartRequest {
         refund_id: Uuid::now_v7().to_string(),
         payment_id: saga.payment.to_string(),
         amount_minor: 680,
         currency: "EUR".into(),
         actor: "ada".into(),
         reason: "a broken cup".into(),
-    });
+    };
     let _may_fail = service.client.refund_part(part.clone()).await;
     service.restart_after_crash().await;
     let client = service.client.clone();

@@ -1,6 +1,6 @@
 //! Dead letters as messages of `tercet.inbox.v1`, for order-service and for `tercet inbox` on a database.
 
-use tercet_contracts::current::inbox::v1 as pb;
+use tercet_contracts::inbox::v1 as pb;
 use tercet_inbox::dead_letters::{DeadLetter, Entry};
 
 /// With its content and its log.

@@ -25,7 +25,6 @@ const MARKED: &str =
 
 /// What a service's consumers must follow.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct Standing {
     /// How they take part in their groups.
     pub membership: watch::Receiver<Membership>,

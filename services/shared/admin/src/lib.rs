@@ -7,7 +7,6 @@
 
 mod action;
 mod batch;
-mod compat;
 pub mod dead_letters;
 mod installation;
 mod lost_events;
@@ -18,8 +17,6 @@ mod store;
 
 pub use action::OperatorAction;
 pub use batch::parse_batch;
-#[doc(hidden)]
-pub use compat::{check_topic, enter_group, open_and_pause, open_installation};
 pub use installation::{Standing, enter};
 pub use outbox::outbox_service;
 pub use restored::{accepts_restored, reason_with_override};

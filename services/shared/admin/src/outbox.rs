@@ -1,7 +1,7 @@
 //! `OutboxService`.
 
 use sqlx::PgPool;
-use tercet_contracts::current::admin::v1::{
+use tercet_contracts::admin::v1::{
     self as pb,
     outbox_service_server::{OutboxService, OutboxServiceServer},
 };

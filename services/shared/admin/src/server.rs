@@ -6,11 +6,11 @@ use prost::Name as _;
 use sqlx::PgPool;
 use tercet_contracts::{
     ERRORS,
-    current::admin::v1::{
+    admin::v1::{
         self as pb,
         admin_service_server::{AdminService, AdminServiceServer},
     },
-    current::events::v1::EventDiscarded,
+    events::v1::EventDiscarded,
 };
 use tercet_crash_point::durable;
 use tercet_grpc_status::{Code, FieldViolations, Problem, Reason};

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use sqlx::{AssertSqlSafe, FromRow, PgPool, Row as _, postgres::PgRow};
-use tercet_contracts::current::admin::v1::AuditEntry;
+use tercet_contracts::admin::v1::AuditEntry;
 use tercet_model::installation::{Installation, OWN_ID};
 use tercet_outbox::Error;
 use tercet_statements::fetch_unprepared;

@@ -9,7 +9,6 @@ use crate::Stored;
 
 /// Two queries over a service's own tables.
 #[derive(Debug, Clone, Copy)]
-#[non_exhaustive]
 pub struct Aggregates {
     all: &'static str,
     unfinished: &'static str,

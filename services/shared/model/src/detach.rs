@@ -10,7 +10,6 @@ use crate::{
 
 /// One service's part.
 #[derive(Debug, Clone, Copy)]
-#[non_exhaustive]
 pub struct Rules {
     /// The table of its aggregates.
     pub table: &'static str,
@@ -41,7 +40,6 @@ const HAS_LATER_AGGREGATE: &str = "
 crate::row! {
     /// What a database holds, and who uses it.
     #[derive(Debug, Clone, Default)]
-    #[non_exhaustive]
     pub struct Usage {
         pub database: String,
         /// The rows of [`Rules::table`].

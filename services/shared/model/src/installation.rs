@@ -60,7 +60,6 @@ const SELECT_UNMIGRATED: &str = select!(
 
 row! {
     #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-    #[non_exhaustive]
     pub struct Installation {
         /// A backup has the same one, and a database that was created again has another.
         pub id: Uuid,

@@ -2,7 +2,6 @@
 
 pub mod archive;
 pub mod audit;
-mod compat;
 pub mod detach;
 pub mod guard;
 pub mod installation;

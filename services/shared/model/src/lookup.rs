@@ -37,7 +37,6 @@ pub enum Kind {
 row! {
     /// The order that an id belongs to.
     #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-    #[non_exhaustive]
     pub struct Found {
         pub kind: Kind = crate::json,
         pub order_id: Uuid,

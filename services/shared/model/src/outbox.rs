@@ -160,7 +160,6 @@ impl FromRow<'_, PgRow> for Event {
 row! {
     /// The contents of an event.
     #[derive(Debug, Clone, PartialEq, Eq)]
-    #[non_exhaustive]
     pub struct Payload {
         pub created_at: OffsetDateTime,
         pub event_type: String,

@@ -18,7 +18,6 @@ macro_rules! is_server_checked {
 crate::row! {
     /// The server that a database is on, and what is stored about it.
     #[derive(Debug, Clone, Copy)]
-    #[non_exhaustive]
     pub struct Server {
         pub started_at: OffsetDateTime,
         pub is_checked: bool,
@@ -33,7 +32,6 @@ crate::row! {
 
 /// An event of this installation, as its record on the topic has it.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct Published {
     pub aggregate_type: String,
     pub aggregate_id: String,

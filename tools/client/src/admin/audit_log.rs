@@ -1,7 +1,7 @@
 //! The options that select entries of the audit log.
 
 use clap::Args;
-use tercet_contracts::current::admin::v1::ListAuditEntriesRequest;
+use tercet_contracts::admin::v1::ListAuditEntriesRequest;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use crate::view::AuditEntryView;

@@ -1,10 +1,7 @@
 //! The options that select sagas, dead letters and payments. The web console's addresses have the same names.
 
 use clap::{Args, ValueEnum};
-use tercet_contracts::{
-    current::{bulk::v1 as bulk, payment::v1 as payment, saga::v1 as pb},
-    message,
-};
+use tercet_contracts::{bulk::v1 as bulk, payment::v1 as payment, saga::v1 as pb};
 
 #[derive(Debug, Clone, Args)]
 pub struct SagaFilter {
@@ -39,7 +36,6 @@ pub struct SagaFilter {
 
 // A list takes more options than a bulk job. A doc comment here would replace the command's own help.
 #[derive(Debug, Clone, Args)]
-#[non_exhaustive]
 pub struct SagaSearch {
     #[command(flatten)]
     pub filter: SagaFilter,
@@ -154,11 +150,11 @@ impl PaymentFilter {
             .as_ref()
             .map(|it| format!("STATE_{}", it.to_uppercase().replace('-', "_")));
         let state = name.and_then(|it| payment::payment::State::from_str_name(&it));
-        message!(payment::ListPaymentsRequest {
+        payment::ListPaymentsRequest {
             page_size,
             page_token,
             state: state.unwrap_or_default().into(),
-        })
+        }
     }
 }
 
@@ -176,11 +172,11 @@ impl DisputeFilter {
         let state = self.state.as_ref();
         let name = state.map(|it| format!("STATE_{}", it.to_uppercase()));
         let state = name.and_then(|it| payment::dispute::State::from_str_name(&it));
-        message!(payment::ListDisputesRequest {
+        payment::ListDisputesRequest {
             page_size,
             page_token,
             state: state.unwrap_or_default().into(),
-        })
+        }
     }
 }
 

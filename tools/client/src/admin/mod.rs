@@ -6,7 +6,7 @@ mod order_filter;
 
 use clap::Args;
 use futures::future::join_all;
-use tercet_contracts::current::admin::v1 as pb;
+use tercet_contracts::admin::v1 as pb;
 
 pub use audit_log::{AuditLog, end_of_full_page};
 pub use filter::{DeadLetterFilter, DisputeFilter, PaymentFilter, SagaFilter, SagaSearch};
@@ -30,7 +30,6 @@ pub enum End {
 
 /// The flag of each command that the mark of a restored database stops.
 #[derive(Debug, Clone, Copy, Args)]
-#[non_exhaustive]
 pub struct AcceptRestored {
     /// Do it although the database was restored and may lack changes; recorded in the audit log
     #[arg(long)]

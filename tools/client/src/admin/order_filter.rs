@@ -1,10 +1,7 @@
 //! The options that select orders.
 
 use clap::Args;
-use tercet_contracts::{
-    current::order::v1::{self as pb, order::State},
-    message,
-};
+use tercet_contracts::order::v1::{self as pb, order::State};
 
 use crate::{call, failure::Failure, remote::Remote};
 
@@ -44,23 +41,25 @@ impl OrderFilter {
             .unwrap_or_default();
         let query = self.search.clone().unwrap_or_default();
         if self.reference.is_none() && (self.state.is_some() || !query.is_empty()) {
-            let request = message!(pb::SearchOrdersRequest {
+            let request = pb::SearchOrdersRequest {
                 page_size,
                 page_token,
                 state: state.into(),
                 customer_id,
                 query,
-            });
+                ..Default::default()
+            };
             let page = call!(remote, order_report_service.search_orders, request).await?;
             return Ok((page.orders, page.next_page_token));
         }
-        let request = message!(pb::ListOrdersRequest {
+        let request = pb::ListOrdersRequest {
             page_size,
             page_token,
             customer_id,
             state: state.into(),
-            reference: self.reference.clone().unwrap_or_default()
-        });
+            reference: self.reference.clone().unwrap_or_default(),
+            ..Default::default()
+        };
         let page = call!(remote, order_service.list_orders, request).await?;
         Ok((page.orders, page.next_page_token))
     }

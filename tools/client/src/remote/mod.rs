@@ -13,33 +13,31 @@ use tercet_connect::{
 };
 use tercet_contracts::{
     ACCEPT_RESTORED, ACTOR, IDEMPOTENCY_KEY, REASON,
-    current::{
-        admin::v1::{
-            GetOverviewRequest, admin_service_client::AdminServiceClient,
-            outbox_service_client::OutboxServiceClient,
-        },
-        bulk::v1::bulk_job_service_client::BulkJobServiceClient,
-        catalogue::v1::catalogue_service_client::CatalogueServiceClient,
-        inbox::v1::inbox_admin_service_client::InboxAdminServiceClient,
-        inventory::v1::{
-            inventory_service_client::InventoryServiceClient,
-            restock_service_client::RestockServiceClient,
-            stock_batch_service_client::StockBatchServiceClient,
-            stock_count_service_client::StockCountServiceClient,
-        },
-        order::v1::{
-            order_history_service_client::OrderHistoryServiceClient,
-            order_report_service_client::OrderReportServiceClient,
-            order_service_client::OrderServiceClient, webhook_service_client::WebhookServiceClient,
-        },
-        payment::v1::{
-            payment_admin_service_client::PaymentAdminServiceClient,
-            payment_service_client::PaymentServiceClient,
-        },
-        saga::v1::{
-            participant_service_client::ParticipantServiceClient,
-            saga_admin_service_client::SagaAdminServiceClient,
-        },
+    admin::v1::{
+        GetOverviewRequest, admin_service_client::AdminServiceClient,
+        outbox_service_client::OutboxServiceClient,
+    },
+    bulk::v1::bulk_job_service_client::BulkJobServiceClient,
+    catalogue::v1::catalogue_service_client::CatalogueServiceClient,
+    inbox::v1::inbox_admin_service_client::InboxAdminServiceClient,
+    inventory::v1::{
+        inventory_service_client::InventoryServiceClient,
+        restock_service_client::RestockServiceClient,
+        stock_batch_service_client::StockBatchServiceClient,
+        stock_count_service_client::StockCountServiceClient,
+    },
+    order::v1::{
+        order_history_service_client::OrderHistoryServiceClient,
+        order_report_service_client::OrderReportServiceClient,
+        order_service_client::OrderServiceClient, webhook_service_client::WebhookServiceClient,
+    },
+    payment::v1::{
+        payment_admin_service_client::PaymentAdminServiceClient,
+        payment_service_client::PaymentServiceClient,
+    },
+    saga::v1::{
+        participant_service_client::ParticipantServiceClient,
+        saga_admin_service_client::SagaAdminServiceClient,
     },
 };
 use tonic::{

@@ -1,20 +1,13 @@
-//! The calls to an orchestrator that the commands and the web console share. An orchestrator of an earlier release
-//! ignores the fields that it does not have, so each call checks for that or also sends the former field.
+//! The calls to an orchestrator that the commands and the web console share.
 
-use tercet_contracts::{
-    current::saga::v1::{
-        self as pb,
-        close_saga_request::{self, OrderEnd},
-    },
-    message,
-};
+use tercet_contracts::saga::v1::{self as pb, close_saga_request};
 use uuid::Uuid;
 
 use super::{Remote, required};
 use crate::{
     admin::{End, SagaSearch},
     call,
-    failure::{Exit, Failure},
+    failure::Failure,
     references,
     view::{ClosedSagaView, LiveVersionView, SagaView, WholeSagaView},
 };
@@ -22,9 +15,9 @@ use crate::{
 impl Remote {
     /// By its own id or its subject's.
     pub async fn saga(&self, id: &str) -> Result<WholeSagaView, Failure> {
-        let request = message!(pb::GetSagaRequest {
-            saga_id: id.to_owned()
-        });
+        let request = pb::GetSagaRequest {
+            saga_id: id.to_owned(),
+        };
         WholeSagaView::new(call!(self, saga_admin_service.get_saga, request).await?)
     }
 
@@ -48,23 +41,15 @@ impl Remote {
             }
             None => String::new(),
         };
-        let request = message!(pb::SearchSagasRequest {
+        let request = pb::SearchSagasRequest {
             page_size,
             page_token,
             filter: Some(search.filter.clone().into()),
             oldest_first,
             subject_id,
             definition_version: search.definition_version,
-        });
+        };
         let page = call!(self, saga_admin_service.search_sagas, request).await?;
-        let is_older_server = page.sagas.iter().any(|saga| saga.subject_id.is_empty());
-        if is_older_server && !search.fits_a_bulk_job() {
-            let service = self.service;
-            let what = format!("{service} cannot select sagas by subject or definition version");
-            return Err(Failure::new(Exit::Failed, what).advise(format!(
-                "{service} is of an older release than this command: leave out these options, or upgrade it"
-            )));
-        }
         let sagas = page.sagas.into_iter().map(SagaView::from).collect();
         Ok((sagas, page.next_page_token))
     }
@@ -78,10 +63,10 @@ impl Remote {
 
     /// Leaves out the stuck undo, or the stuck step after the pivot.
     pub async fn skip_step(&self, saga_id: String, wish: pb::Wish) -> Result<SagaView, Failure> {
-        let request = message!(pb::SkipStepRequest {
+        let request = pb::SkipStepRequest {
             saga_id,
-            wish: Some(wish)
-        });
+            wish: Some(wish),
+        };
         let answer = call!(self, saga_admin_service.skip_step, request).await?;
         Ok(required(answer.saga, "saga")?.into())
     }
@@ -93,16 +78,16 @@ impl Remote {
         wish: pb::Wish,
         end: End,
     ) -> Result<ClosedSagaView, Failure> {
-        let (end, order_end) = match end {
-            End::Done => (close_saga_request::End::Done, OrderEnd::Confirmed),
-            End::Undone => (close_saga_request::End::Undone, OrderEnd::Cancelled),
+        let end = match end {
+            End::Done => close_saga_request::End::Done,
+            End::Undone => close_saga_request::End::Undone,
         };
-        let request = message!(pb::CloseSagaRequest {
+        let request = pb::CloseSagaRequest {
             saga_id,
             wish: Some(wish),
-            order_end: order_end.into(),
             end: end.into(),
-        });
+            ..Default::default()
+        };
         let answer = call!(self, saga_admin_service.close_saga, request).await?;
         Ok(ClosedSagaView {
             saga: required(answer.saga, "saga")?.into(),

@@ -10,6 +10,3 @@ pub use output::Screen;
 pub use progress::{Progress, seconds};
 pub use style::{TextStyle, Tone, fields, hanging, wrap};
 pub use table::{Record, table};
-
-#[doc(hidden)]
-pub use crate::compat::screen::*;

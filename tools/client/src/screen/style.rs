@@ -36,7 +36,8 @@ impl TextStyle {
     /// Never colours.
     pub const PLAIN: Self = Self::new(false);
     /// Always colours.
-    pub const COLOURED: Self = Self::new(true);
+    #[cfg(test)]
+    pub(crate) const COLOURED: Self = Self::new(true);
 
     pub const fn new(on: bool) -> Self {
         Self {
@@ -48,7 +49,7 @@ impl TextStyle {
 
     /// The same on a terminal of this width.
     #[must_use]
-    pub fn on_columns(self, columns: usize) -> Self {
+    pub(crate) fn on_columns(self, columns: usize) -> Self {
         let columns = columns.clamp(COLUMNS_MIN, COLUMNS_MAX);
         Self {
             columns,

@@ -13,7 +13,6 @@ use crate::{
 
 /// How a timeline is worded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Form {
     /// For a saga alone. It has no events, so every entry of the log is shown.
     SagaLog,

@@ -13,7 +13,7 @@ use time::OffsetDateTime;
 
 pub use builder::{Form, TimelineBuilder};
 pub use events::history_cut;
-pub use saga_log::{resend_count, saga_entry};
+pub use saga_log::resend_count;
 
 use crate::{
     screen::{TextStyle, Tone, wrap},

@@ -4,16 +4,12 @@ use tercet_saga::{Entry, STEP_ERROR, STEP_LEFT_OUT, STEP_SKIPPED};
 
 use crate::screen::Tone;
 
-/// An entry of a saga's log as text; nothing if an event of a service says the same.
-pub fn saga_entry(entry: &str, step: &str, detail: &str) -> Option<(Tone, String)> {
-    describe(entry, (step, false), detail)
-}
-
 /// From the detail of an entry `ASKED_AGAIN`. Not every resend has an entry.
 pub fn resend_count(detail: &str) -> Option<usize> {
     detail.strip_suffix(')')?.rsplit_once('(')?.1.parse().ok()
 }
 
+/// An entry of a saga's log as text; nothing if an event of a service says the same.
 pub(super) fn describe(
     entry: &str,
     (step, is_undo): (&str, bool),
@@ -88,6 +84,7 @@ mod tests {
 
     #[test]
     fn saga_entry_is_left_out_if_an_event_says_the_same() {
+        let saga_entry = |entry, step, detail| describe(entry, (step, false), detail);
         assert_eq!(saga_entry("STEP_SUCCEEDED", "reserve-stock", ""), None);
         let (_, text) = saga_entry("TURNED_BACK", "charge-payment", "CARD_DECLINED").unwrap();
         assert_eq!(text, "compensates: CARD_DECLINED");

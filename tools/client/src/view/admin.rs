@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use serde::Serialize;
-use tercet_contracts::current::admin::v1 as pb;
+use tercet_contracts::admin::v1 as pb;
 
 use super::{action_name, clock, declare::view, span, timestamp};
 use crate::{

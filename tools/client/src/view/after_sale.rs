@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use tercet_contracts::current::order::v1 as pb;
+use tercet_contracts::order::v1 as pb;
 use tercet_order_model::domain::Units;
 
 use super::{basket, clock, declare::view, money, short_type, state, timestamp};
 use crate::screen::{Record, Tone};
 
 view! {
-    #[non_exhaustive]
     pub struct ShipmentView from it: pb::Shipment {
         tracking_number: String,
         lines: Units = units(&it.lines),
@@ -20,7 +19,6 @@ view! {
 }
 
 view! {
-    #[non_exhaustive]
     pub struct ReturnView from it: pb::OrderReturn {
         return_id: String,
         lines: Units = units(&it.lines),
@@ -40,7 +38,6 @@ view! {
 }
 
 view! {
-    #[non_exhaustive]
     pub struct DeliveryView from it: pb::Delivery {
         endpoint: String,
         event_id: String,

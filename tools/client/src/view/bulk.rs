@@ -1,7 +1,7 @@
 //! A bulk job and its items.
 
 use serde::Serialize;
-use tercet_contracts::current::bulk::v1 as pb;
+use tercet_contracts::bulk::v1 as pb;
 use tercet_saga::Entry;
 
 use super::{action_name, clock, declare::view, saga, state, timestamp};

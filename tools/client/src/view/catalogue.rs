@@ -1,14 +1,13 @@
 //! A product as operators see it.
 
 use serde::Serialize;
-use tercet_contracts::current::catalogue::v1 as pb;
+use tercet_contracts::catalogue::v1 as pb;
 
 use super::money;
 use crate::screen::{Record, Tone};
 
 /// [`ProductView`](super::ProductView) with the product's state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct CatalogueView {
     pub sku: String,
     pub name: String,

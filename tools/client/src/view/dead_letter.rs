@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::Serialize;
-use tercet_contracts::current::inbox::v1 as pb;
+use tercet_contracts::inbox::v1 as pb;
 
 use super::{clock, declare::view, timestamp};
 use crate::{

@@ -20,7 +20,7 @@ pub use after_sale::{DeliveryView, ReturnView};
 pub use bulk::{BulkItemView, BulkJobView, BulkTotalView, WholeBulkJobView};
 pub use catalogue::CatalogueView;
 pub use dead_letter::{DeadLetterLogView, DeadLetterView, WholeDeadLetterView};
-pub use order::{CancelView, LineView, MissingView, ProductView, WaitingOrderView, WholeOrderView};
+pub use order::{CancelView, LineView, MissingView, OrderView, ProductView, WaitingOrderView};
 pub use payment::{
     DisputeView, FailedRefundView, GatewayCallView, PaymentDetails, PaymentView, RefundView,
 };
@@ -34,6 +34,3 @@ pub use text::{
     action_name, basket, clock, money, one_line, short_type, shortage, span, state, timestamp,
 };
 pub use whole_saga::{OutlineView, StepView, WholeSagaView};
-
-#[doc(hidden)]
-pub use crate::compat::view::*;

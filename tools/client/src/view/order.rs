@@ -2,10 +2,7 @@
 
 use std::{collections::BTreeMap, fmt::Write as _};
 
-use tercet_contracts::{
-    current::order::v1::{self as pb, order::State},
-    message,
-};
+use tercet_contracts::order::v1::{self as pb, order::State};
 use tercet_order_model::domain::Units;
 
 use super::{
@@ -23,8 +20,7 @@ use crate::{
 
 view! {
     /// An order. A field that is added here is in the JSON of every command that prints an order.
-    #[non_exhaustive]
-    pub struct WholeOrderView from order: pb::Order {
+    pub struct OrderView from order: pb::Order {
         order_id: String,
         customer_id: String,
         /// `PENDING`, `CONFIRMED`, `CANCELLING` or `CANCELLED`.
@@ -92,7 +88,6 @@ fn units(order: &pb::Order, quantity: fn(&pb::OrderLine) -> i64) -> Units {
 }
 
 view! {
-    #[non_exhaustive]
     pub struct AdjustmentView from adjustment: pb::Adjustment {
         kind: String = state(adjustment.kind().as_str_name(), "KIND_"),
         name: String,
@@ -130,14 +125,17 @@ view! {
     }
 }
 
-impl WholeOrderView {
+impl OrderView {
     /// Of the field `order` of a response.
     pub fn of(order: Option<pb::Order>) -> Result<Self, Failure> {
         required(order, "order").map(Self::from)
     }
 
     pub async fn fetch(remote: &Remote, order_id: String) -> Result<Self, Failure> {
-        let request = message!(pb::GetOrderRequest { order_id });
+        let request = pb::GetOrderRequest {
+            order_id,
+            ..Default::default()
+        };
         Self::of(call!(remote, order_service.get_order, request).await?.order)
     }
 
@@ -299,7 +297,7 @@ impl MissingView {
     }
 }
 
-impl Record for WholeOrderView {
+impl Record for OrderView {
     const HEADINGS: &'static [&'static str] =
         &["ORDER", "STATE", "TOTAL", "CUSTOMER", "BASKET", "PLACED"];
     const EMPTY: &'static str = "no orders";
@@ -318,8 +316,7 @@ impl Record for WholeOrderView {
 
 /// An order in the warehouse's list.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
-#[non_exhaustive]
-pub struct WaitingOrderView(pub(crate) WholeOrderView);
+pub struct WaitingOrderView(pub(crate) OrderView);
 
 impl From<pb::Order> for WaitingOrderView {
     fn from(order: pb::Order) -> Self {
@@ -378,30 +375,32 @@ impl Record for ProductView {
 mod tests {
     use super::*;
 
-    fn cancelled() -> WholeOrderView {
-        let line = message!(pb::OrderLine {
+    fn cancelled() -> OrderView {
+        let line = pb::OrderLine {
             sku: "CUP".into(),
             quantity: 5,
             unit_price_minor: 490,
-        });
-        let missing = message!(pb::MissingLine {
+            ..Default::default()
+        };
+        let missing = pb::MissingLine {
             sku: "CUP".into(),
             requested: 5,
             available: 2,
-        });
-        WholeOrderView::from(message!(pb::Order {
+        };
+        OrderView::from(pb::Order {
             order_id: "0192".into(),
             customer_id: "ada".into(),
             state: State::Cancelled.into(),
             currency: "EUR".into(),
             total_minor: 2450,
             lines: vec![line],
-            cancel_reason: Some(message!(pb::CancelReason {
+            cancel_reason: Some(pb::CancelReason {
                 reason: "OUT_OF_STOCK".into(),
                 message: "the basket could not be reserved".into(),
                 missing_lines: vec![missing],
-            })),
-        }))
+            }),
+            ..Default::default()
+        })
     }
 
     #[test]
@@ -419,7 +418,7 @@ mod tests {
 
     #[test]
     fn order_shows_its_refunds_its_debt_and_its_replacements() {
-        let order = WholeOrderView {
+        let order = OrderView {
             refunded_minor: 450,
             owed_minor: 2000,
             replacement_order_ids: vec!["0193".into()],

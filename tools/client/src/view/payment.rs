@@ -1,6 +1,6 @@
 //! Payments and refunds.
 
-use tercet_contracts::current::payment::v1 as pb;
+use tercet_contracts::payment::v1 as pb;
 
 use super::{declare::view, money, state, timestamp};
 use crate::screen::{Record, TextStyle, Tone, table};

@@ -1,13 +1,12 @@
 //! What the card processor has reported about payments: disputes, pending refunds and its errors.
 
 use serde::Serialize;
-use tercet_contracts::current::payment::v1 as pb;
+use tercet_contracts::payment::v1 as pb;
 
 use super::{DisputeView, PaymentDetails, PaymentView, clock, declare::view, money, timestamp};
 use crate::screen::{Record, TextStyle, Tone, hanging};
 
 view! {
-    #[non_exhaustive]
     pub struct DisputeDetailsView from details: pb::DisputeDetails {
         #[serde(flatten)]
         dispute: DisputeView = details.dispute.clone().unwrap_or_default().into(),
@@ -23,7 +22,6 @@ view! {
 }
 
 view! {
-    #[non_exhaustive]
     pub struct PendingRefundView from refund: pb::PendingRefund {
         refund_id: String,
         amount_minor: i64,
@@ -34,7 +32,6 @@ view! {
 }
 
 view! {
-    #[non_exhaustive]
     pub struct ProcessorView from details: pb::GetProcessorDetailsResponse {
         disputes: Vec<DisputeDetailsView> = details.disputes.into_iter().map(Into::into).collect(),
         pending_refund: Option<PendingRefundView> = details.pending_refund.map(Into::into),

@@ -1,7 +1,7 @@
 //! A saga and its log.
 
 use serde::{Serialize, Serializer};
-use tercet_contracts::current::saga::v1::{self as pb, saga::Status};
+use tercet_contracts::saga::v1::{self as pb, saga::Status};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use super::{clock, declare::view, one_line, state, timestamp};
@@ -64,7 +64,6 @@ view! {
 
 view! {
     /// The live sagas of one version of a definition.
-    #[non_exhaustive]
     pub struct LiveVersionView from version: pb::LiveVersion {
         kind: String,
         definition_version: i32,
@@ -106,7 +105,6 @@ view! {
 
 /// A saga that an operator has just closed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct ClosedSagaView {
     #[serde(flatten)]
     pub saga: SagaView,
@@ -315,7 +313,7 @@ mod tests {
 
     #[test]
     fn stuck_saga_shows_it_with_its_status() {
-        let saga = SagaView::from(tercet_contracts::message!(pb::Saga {
+        let saga = SagaView::from(pb::Saga {
             saga_id: "0192".into(),
             kind: "place-order".into(),
             definition_version: 1,
@@ -323,7 +321,8 @@ mod tests {
             stuck_reason: "REFUND_REFUSED".into(),
             step: "charge-payment".into(),
             direction: pb::Direction::Backward.into(),
-        }));
+            ..Default::default()
+        });
         let status = ("COMPENSATING STUCK".to_owned(), Tone::Bad);
         assert_eq!(saga.cells()[1], status);
         assert_eq!(

@@ -1,6 +1,6 @@
 //! One plain sentence about any saga, for `tercet why`, `tercet saga show` and the console.
 
-use tercet_contracts::current::saga::v1::saga::Status;
+use tercet_contracts::saga::v1::saga::Status;
 use tercet_saga::{CALL_QUEUED, Direction};
 
 use super::{WholeSagaView, clock, one_line};

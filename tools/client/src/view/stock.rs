@@ -1,6 +1,6 @@
 //! The stock of one SKU.
 
-use tercet_contracts::current::inventory::v1 as pb;
+use tercet_contracts::inventory::v1 as pb;
 
 use super::declare::view;
 use crate::screen::{Record, Tone};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 use serde_json::Value;
-use tercet_contracts::current::saga::v1 as pb;
+use tercet_contracts::saga::v1 as pb;
 use tercet_saga::{
     DECISION, DELAY, Direction, Entry, OUTCOME_PENDING, STEP_LEFT_OUT, STEP_SKIPPED,
 };
@@ -23,7 +23,6 @@ use crate::{
 
 view! {
     /// A step of a saga's definition.
-    #[non_exhaustive]
     pub struct StepView from step: pb::SagaStep {
         name: String,
         /// `COMPENSATABLE`, `PIVOT` or `RETRIABLE`.
@@ -37,7 +36,6 @@ view! {
 
 view! {
     /// A saga's steps, and what an operator can do with it now.
-    #[non_exhaustive]
     pub struct OutlineView from outline: pb::SagaOutline {
         steps: Vec<StepView> = outline.steps.into_iter().map(Into::into).collect(),
         can_compensate: bool,
@@ -50,7 +48,6 @@ view! {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct WholeSagaView {
     #[serde(flatten)]
     pub saga: SagaView,
@@ -357,39 +354,43 @@ fn tone(state: StepState) -> Tone {
 
 #[cfg(test)]
 mod tests {
-    use tercet_contracts::message;
 
     use super::*;
 
     /// A loan at the step `pay`, after `insure` was left out.
     fn loan(status: pb::saga::Status, waiting_reason: &str, stuck_cause: &str) -> WholeSagaView {
-        let saga = message!(pb::Saga {
+        let saga = pb::Saga {
             kind: "loan".to_owned(),
             status: status.into(),
             step: "pay".to_owned(),
             waiting_reason: waiting_reason.to_owned(),
             stuck_reason: stuck_cause.split(':').next().unwrap().to_owned(),
             next_action_time: Some(time::OffsetDateTime::UNIX_EPOCH.into()),
-        });
-        let step = message!(pb::SagaStep {
+            ..Default::default()
+        };
+        let step = pb::SagaStep {
             name: "pay".to_owned(),
             participant: "bank".to_owned(),
             local: [DELAY, DECISION].contains(&waiting_reason),
-        });
-        let outline = message!(pb::SagaOutline {
+            ..Default::default()
+        };
+        let outline = pb::SagaOutline {
             steps: vec![step],
             not_run_if_undone: vec!["insure".to_owned()],
-        });
-        let line = message!(pb::SagaLogEntry {
+            ..Default::default()
+        };
+        let line = pb::SagaLogEntry {
             entry: STEP_LEFT_OUT.to_owned(),
             step: "insure".to_owned(),
-        });
-        let answer = message!(pb::GetSagaResponse {
+            ..Default::default()
+        };
+        let answer = pb::GetSagaResponse {
             saga: Some(saga),
             outline: Some(outline),
             log: vec![line],
             stuck_cause: stuck_cause.to_owned(),
-        });
+            ..Default::default()
+        };
         WholeSagaView::new(answer).unwrap()
     }
 
@@ -435,21 +436,23 @@ mod tests {
 
     #[test]
     fn finished_saga_shows_its_skipped_undo() {
-        let saga = message!(pb::Saga {
+        let saga = pb::Saga {
             kind: "trip".to_owned(),
             status: pb::saga::Status::Compensated.into(),
             failure_reason: "SOLD_OUT".to_owned(),
-        });
+            ..Default::default()
+        };
         let skip = pb::SagaLogEntry {
             entry: STEP_SKIPPED.to_owned(),
             step: "book".to_owned(),
             direction: pb::Direction::Backward.into(),
             ..pb::SagaLogEntry::default()
         };
-        let answer = message!(pb::GetSagaResponse {
+        let answer = pb::GetSagaResponse {
             saga: Some(saga),
-            log: vec![skip]
-        });
+            log: vec![skip],
+            ..Default::default()
+        };
         let whole = WholeSagaView::new(answer).unwrap();
         assert_eq!(
             whole.sentence,

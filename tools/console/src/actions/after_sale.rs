@@ -8,9 +8,9 @@ use tercet_client::{
     failure::Failure,
     remote::{required, with_operator},
     send,
-    view::{WholeOrderView, money, state},
+    view::{OrderView, money, state},
 };
-use tercet_contracts::{current::order::v1 as pb, message};
+use tercet_contracts::order::v1 as pb;
 use tonic::Request;
 
 use super::{Form, Plan};
@@ -25,10 +25,11 @@ pub(super) async fn claim<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     let remote = &form.visit.remotes.order;
     let order = orders::fetch(form.visit, form.id).await?;
     let accept_withdrawn = !form.visit.get("accept-withdrawn").is_empty();
-    let message = message!(pb::ClaimOrderRequest {
+    let message = pb::ClaimOrderRequest {
         order_id: form.id.to_owned(),
-        accept_withdrawn
-    });
+        accept_withdrawn,
+        ..Default::default()
+    };
     let request = signed(form, remote.request(message));
     let call = async move { send!(remote, order_service.claim_order, request).await };
     let effect = "Takes the order for packing. It can no longer be cancelled.";
@@ -55,7 +56,10 @@ pub(super) async fn release<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure>
     let (remote, order_id) = (&form.visit.remotes.order, form.id.to_owned());
     let request = signed(
         form,
-        remote.request(message!(pb::ReleaseClaimRequest { order_id })),
+        remote.request(pb::ReleaseClaimRequest {
+            order_id,
+            ..Default::default()
+        }),
     );
     let call = async move { send!(remote, order_service.release_claim, request).await };
     let effect = "What is not shipped waits for the warehouse again, and any packer can claim it.";
@@ -192,7 +196,7 @@ pub(super) async fn replace<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure>
         Ok(quote) => format!(
             "Places a free order of {} for the same customer. It takes stock, and waits for the warehouse. \
              For an exchange, send the replacement first, then take the old goods back in exchange for it, with the amount 0.",
-            wording::all_goods(&WholeOrderView::of(quote.order)?)
+            wording::all_goods(&OrderView::of(quote.order)?)
         ),
         Err(failure) if form.request_id.is_empty() => return Err(failure),
         // The form may be sent a second time, and then its key decides.
@@ -233,12 +237,12 @@ fn lines(form: &Form<'_>, name: &'static str) -> Result<(Command, Vec<pb::Units>
     Ok((command, lines.map_err(Failure::usage)?))
 }
 
-fn goods(order: &WholeOrderView, lines: &[pb::Units]) -> String {
+fn goods(order: &OrderView, lines: &[pb::Units]) -> String {
     wording::goods(order, lines.iter().map(|it| (&it.sku, &it.quantity)))
 }
 
 fn plan_for<'a, T>(
-    order: &WholeOrderView,
+    order: &OrderView,
     (title, effect): (&'static str, &str),
     command: Command,
     call: impl Future<Output = Result<T, Failure>> + Send + 'a,

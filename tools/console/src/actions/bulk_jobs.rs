@@ -1,7 +1,7 @@
 //! Start or cancel a bulk job.
 
 use tercet_client::{call, failure::Failure, remote::required, view::BulkJobView};
-use tercet_contracts::current::bulk::v1::{self as pb, bulk_item};
+use tercet_contracts::bulk::v1::{self as pb, bulk_item};
 
 use super::{Form, Plan};
 use crate::{command::Command, pages::bulk_jobs, visit::number};

@@ -7,10 +7,7 @@ use tercet_client::{
     service::{self, Service},
 };
 use tercet_contracts::{
-    current::{
-        admin::v1 as admin, inbox::v1::RedriveDeadLetterRequest, order::v1::ResendDeliveriesRequest,
-    },
-    message,
+    admin::v1 as admin, inbox::v1::RedriveDeadLetterRequest, order::v1::ResendDeliveriesRequest,
 };
 
 use super::{Form, Plan};
@@ -118,11 +115,12 @@ async fn fetch<'a>(
 }
 
 pub(super) fn resend<'a>(form: &'a Form<'a>) -> Plan<'a> {
-    let request = message!(ResendDeliveriesRequest {
+    let request = ResendDeliveriesRequest {
         endpoint: form.id.to_owned(),
         actor: form.actor.clone(),
-        reason: form.reason.clone()
-    });
+        reason: form.reason.clone(),
+        ..Default::default()
+    };
     let call = async move {
         call!(
             form.visit.remotes.order,

@@ -33,7 +33,7 @@ impl Form<'_> {
     async fn plan(&self, name: &str) -> Result<Plan<'_>, Failure> {
         match name {
             "retry-saga" => sagas::retry(self).await,
-            "compensate-saga" | "turn-back-saga" => sagas::compensate(self).await,
+            "compensate-saga" => sagas::compensate(self).await,
             "skip-step" => sagas::skip(self).await,
             "close-saga" => sagas::close(self).await,
             "cancel-order" => orders::cancel(self).await,

@@ -5,19 +5,16 @@ use tercet_client::{
     failure::Failure,
     remote::with_operator,
     send,
-    view::{WholeOrderView, money},
+    view::{OrderView, money},
 };
-use tercet_contracts::{
-    current::order::v1::{self as pb, order::State},
-    message,
-};
+use tercet_contracts::order::v1::{self as pb, order::State};
 
 use super::{Form, Plan};
 use crate::{command::Command, wording};
 
 pub(super) async fn cancel<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     let remote = &form.visit.remotes.order;
-    let order = WholeOrderView::fetch(remote, form.id.to_owned()).await?;
+    let order = OrderView::fetch(remote, form.id.to_owned()).await?;
     let claimed = order
         .is_with_warehouse()
         .then_some("The warehouse has the order. Take a return instead.");
@@ -25,9 +22,9 @@ pub(super) async fn cancel<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> 
         .then_some("The order is cancelled already, or being cancelled.");
     let call = async move {
         let request = remote.keyed(
-            message!(pb::CancelOrderRequest {
+            pb::CancelOrderRequest {
                 order_id: form.id.to_owned(),
-            }),
+            },
             &form.request_id,
         )?;
         send!(
@@ -57,10 +54,10 @@ pub(super) async fn cancel<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> 
 }
 
 pub(super) fn rebuild_history<'a>(form: &'a Form<'a>) -> Plan<'a> {
-    let request = message!(pb::RebuildOrderHistoryRequest {
+    let request = pb::RebuildOrderHistoryRequest {
         actor: form.actor.clone(),
         reason: form.reason.clone(),
-    });
+    };
     let call = async move {
         call!(
             form.visit.remotes.order,

@@ -5,10 +5,7 @@ use tercet_client::{
     failure::Failure,
     view::{PaymentView, money},
 };
-use tercet_contracts::{
-    current::payment::v1::{self as pb, payment::State},
-    message,
-};
+use tercet_contracts::payment::v1::{self as pb, payment::State};
 use tercet_money::{Currency, Money};
 
 use super::{Form, Plan};
@@ -19,14 +16,14 @@ pub(super) async fn refund<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> 
     let currency =
         Currency::parse(&payment.currency).map_err(|it| Failure::usage(it.to_string()))?;
     let amount = Money::parse(form.value, currency).map_err(|it| Failure::usage(it.to_string()))?;
-    let request = message!(pb::RefundPartRequest {
+    let request = pb::RefundPartRequest {
         refund_id: form.request_id.clone(),
         payment_id: payment.payment_id.clone(),
         amount_minor: amount.minor,
         currency: payment.currency.clone(),
         actor: form.actor.clone(),
         reason: form.reason.clone(),
-    });
+    };
     let call = async move {
         call!(
             form.visit.remotes.payment,
@@ -59,13 +56,13 @@ pub(super) async fn refund<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> 
 
 pub(super) async fn record_repayment<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     let payment = payments::fetch(form.visit, form.id).await?.payment;
-    let request = message!(pb::RecordRepaymentRequest {
+    let request = pb::RecordRepaymentRequest {
         payment_id: payment.payment_id.clone(),
         amount_minor: payment.owed_minor,
         currency: payment.currency.clone(),
         actor: form.actor.clone(),
         reason: form.reason.clone(),
-    });
+    };
     let call = async move {
         call!(
             form.visit.remotes.payment,
@@ -90,11 +87,11 @@ pub(super) async fn record_repayment<'a>(form: &'a Form<'a>) -> Result<Plan<'a>,
 
 pub(super) async fn reopen<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     let payment = payments::fetch(form.visit, form.id).await?.payment;
-    let request = message!(pb::DoubtPaymentRequest {
+    let request = pb::DoubtPaymentRequest {
         payment_id: payment.payment_id.clone(),
         actor: form.actor.clone(),
         reason: form.reason.clone(),
-    });
+    };
     let call = async move {
         call!(
             form.visit.remotes.payment,

@@ -6,7 +6,7 @@ use tercet_client::{
     products::{self, parse_price},
     view::money,
 };
-use tercet_contracts::current::catalogue::v1 as pb;
+use tercet_contracts::catalogue::v1 as pb;
 
 use super::{Form, Plan};
 use crate::{command::Command, pages::optional, visit::encode};

@@ -7,11 +7,8 @@ use tercet_client::{
     view::{PaymentView, SagaView, WholeSagaView, money},
 };
 use tercet_contracts::{
-    current::{
-        inventory::v1::reservation::State as Reservation, payment::v1::payment::State as Payment,
-        saga::v1 as pb,
-    },
-    message,
+    inventory::v1::reservation::State as Reservation, payment::v1::payment::State as Payment,
+    saga::v1 as pb,
 };
 
 use super::{Form, Plan, payments::kept_minor};
@@ -25,10 +22,10 @@ use crate::{
 
 pub(super) async fn retry<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     let (whole, saga_id, wish) = fetch(form).await?;
-    let request = message!(pb::RetrySagaRequest {
+    let request = pb::RetrySagaRequest {
         saga_id,
         wish: Some(wish),
-    });
+    };
     let call = async move {
         call!(
             form.visit.remotes.order,
@@ -70,10 +67,10 @@ pub(super) async fn skip<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
 
 pub(super) async fn compensate<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     let (whole, saga_id, wish) = fetch(form).await?;
-    let request = message!(pb::TurnBackSagaRequest {
+    let request = pb::TurnBackSagaRequest {
         saga_id,
         wish: Some(wish),
-    });
+    };
     let call = async move {
         call!(
             form.visit.remotes.order,

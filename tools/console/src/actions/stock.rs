@@ -1,7 +1,7 @@
 //! Adjust the stock of a SKU, or change the number of its shards.
 
 use tercet_client::{failure::Failure, remote::with_operator, send};
-use tercet_contracts::current::inventory::v1 as pb;
+use tercet_contracts::inventory::v1 as pb;
 
 use super::{Form, Plan};
 use crate::{

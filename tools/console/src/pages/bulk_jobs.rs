@@ -9,7 +9,7 @@ use tercet_client::{
     ids,
     view::{BulkJobView, WholeBulkJobView},
 };
-use tercet_contracts::current::bulk::v1::{self as pb, bulk_item, bulk_job::Action};
+use tercet_contracts::bulk::v1::{self as pb, bulk_item, bulk_job::Action};
 
 use super::views;
 use crate::{

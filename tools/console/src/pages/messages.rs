@@ -9,8 +9,7 @@ use tercet_client::{
     view::{DeadLetterView, DeliveryView, WholeDeadLetterView, timestamp},
 };
 use tercet_contracts::{
-    current::{admin::v1 as admin, inbox::v1 as pb, order::v1::ListFailedDeliveriesRequest},
-    message,
+    admin::v1 as admin, inbox::v1 as pb, order::v1::ListFailedDeliveriesRequest,
 };
 
 use super::views;
@@ -95,7 +94,10 @@ pub(crate) async fn fetch_quarantined(
 
 pub(crate) async fn webhooks(visit: Visit) -> Answer {
     let page_token = visit.get("page").to_owned();
-    let request = message!(ListFailedDeliveriesRequest { page_token });
+    let request = ListFailedDeliveriesRequest {
+        page_token,
+        ..Default::default()
+    };
     let page = call!(
         visit.remotes.order,
         webhooks.list_failed_deliveries,

@@ -13,11 +13,9 @@ use tercet_client::{
     view::{WholeSagaView, timestamp},
 };
 use tercet_contracts::{
-    current::{
-        admin::v1::{AuditEntry, EventHeaders, ListEventHeadersRequest},
-        order::v1::HistoryEvent,
-        payment::v1::GatewayCall,
-    },
+    admin::v1::{AuditEntry, EventHeaders, ListEventHeadersRequest},
+    order::v1::HistoryEvent,
+    payment::v1::GatewayCall,
     wkt::Timestamp,
 };
 use tercet_saga::Direction;

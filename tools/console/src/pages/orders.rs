@@ -13,16 +13,13 @@ use tercet_client::{
     remote::{PAGE_SIZE_MAX, Remote},
     stuck,
     timeline::history_cut,
-    view::{PaymentDetails, ReturnView, SagaView, WholeOrderView, state},
+    view::{OrderView, PaymentDetails, ReturnView, SagaView, state},
 };
 use tercet_contracts::{
-    current::{
-        admin::v1::{AuditEntry, ListAuditEntriesRequest},
-        inventory::v1::{GetReservationRequest, reservation},
-        order::v1 as pb,
-        payment::v1::{GetPaymentRequest, GetPaymentResponse},
-    },
-    message,
+    admin::v1::{AuditEntry, ListAuditEntriesRequest},
+    inventory::v1::{GetReservationRequest, reservation},
+    order::v1 as pb,
+    payment::v1::{GetPaymentRequest, GetPaymentResponse},
 };
 use tercet_payment_model::SHOWN_CALLS_MAX;
 use tercet_saga::Direction;
@@ -70,13 +67,13 @@ pub(crate) async fn waiting(visit: Visit) -> Answer {
 
 /// Shows what can be read, also if a participant is down.
 pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
-    let order = WholeOrderView::fetch(&visit.remotes.order, id.clone()).await?;
+    let order = OrderView::fetch(&visit.remotes.order, id.clone()).await?;
     let remotes = &visit.remotes;
 
     let get_saga = |id: String| async move { optional(remotes.order.saga(&id).await) };
     let (payment_id, mut failures) = (order.payment_id.clone(), Vec::new());
     let history = async {
-        let request = message!(pb::GetOrderHistoryRequest { order_id: id });
+        let request = pb::GetOrderHistoryRequest { order_id: id };
         let history = call!(
             remotes.order,
             order_history_service.get_order_history,
@@ -92,7 +89,7 @@ pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
         call!(
             remotes.payment,
             payment_service.get_payment,
-            message!(GetPaymentRequest { payment_id })
+            GetPaymentRequest { payment_id }
         ),
         reservation_state(&visit, &order),
         audit_entries(&remotes.order, &order.order_id),
@@ -149,10 +146,11 @@ pub(super) async fn by_id(
     if order_ids.is_empty() {
         return BTreeMap::new();
     }
-    let request = message!(pb::SearchOrdersRequest {
+    let request = pb::SearchOrdersRequest {
         page_size: PAGE_SIZE_MAX.into(),
         order_ids,
-    });
+        ..Default::default()
+    };
     let page = call!(
         visit.remotes.order,
         order_report_service.search_orders,
@@ -160,13 +158,13 @@ pub(super) async fn by_id(
     )
     .await;
     let orders = keep(page, failures).unwrap_or_default().orders;
-    let orders = orders.into_iter().map(WholeOrderView::from);
+    let orders = orders.into_iter().map(OrderView::from);
     orders
         .map(|it| (it.order_id.clone(), wording::shown(&it)))
         .collect()
 }
 
-fn related_ids(order: &WholeOrderView) -> Vec<String> {
+fn related_ids(order: &OrderView) -> Vec<String> {
     let replacements = order.replacement_order_ids.iter();
     replacements
         .chain([&order.replaces_order_id])
@@ -174,7 +172,7 @@ fn related_ids(order: &WholeOrderView) -> Vec<String> {
         .collect()
 }
 
-fn saga_ids(order: &WholeOrderView) -> Vec<String> {
+fn saga_ids(order: &OrderView) -> Vec<String> {
     let returns = order.returns.iter().map(|taken| &taken.return_id);
     let all = [&order.saga_id]
         .into_iter()
@@ -188,7 +186,7 @@ fn has_captured(answer: &GetPaymentResponse) -> bool {
 }
 
 /// Its last events reach the history after it has finished.
-fn is_changing(order: &WholeOrderView) -> bool {
+fn is_changing(order: &OrderView) -> bool {
     let changed = order
         .update_time
         .as_deref()
@@ -197,7 +195,7 @@ fn is_changing(order: &WholeOrderView) -> bool {
 }
 
 fn shown(orders: Vec<pb::Order>) -> Vec<Value> {
-    let shown = |order| wording::shown(&WholeOrderView::from(order));
+    let shown = |order| wording::shown(&OrderView::from(order));
     orders.into_iter().map(shown).collect()
 }
 
@@ -212,14 +210,14 @@ fn remedy(saga: &SagaView, is_captured: bool) -> Option<Value> {
     (!reason.is_empty()).then(|| json!({ "saga": saga, "remedy": remedy() }))
 }
 
-pub(crate) async fn fetch(visit: &Visit, id: &str) -> Result<WholeOrderView, Failure> {
-    WholeOrderView::fetch(&visit.remotes.order, id.to_owned()).await
+pub(crate) async fn fetch(visit: &Visit, id: &str) -> Result<OrderView, Failure> {
+    OrderView::fetch(&visit.remotes.order, id.to_owned()).await
 }
 
 /// `None` if the order has no reservation.
 pub(crate) async fn reservation_state(
     visit: &Visit,
-    order: &WholeOrderView,
+    order: &OrderView,
 ) -> Result<Option<reservation::State>, Failure> {
     let request = GetReservationRequest {
         reservation_id: order.reservation_id.clone(),

@@ -13,11 +13,8 @@ use tercet_client::{
     view::money,
 };
 use tercet_contracts::{
-    current::{
-        admin::v1::{FindIdRequest, ListAuditEntriesRequest},
-        order::v1::{GetLastHourRequest, SearchOrdersRequest},
-    },
-    message,
+    admin::v1::{FindIdRequest, ListAuditEntriesRequest},
+    order::v1::{GetLastHourRequest, SearchOrdersRequest},
 };
 
 use super::keep;
@@ -111,10 +108,11 @@ async fn path_of_id(visit: &Visit, id: String, failures: &mut Vec<Failure>) -> O
 
 /// The page of the one order that `text` names, or a list. A customer always leads to a list.
 async fn path_of_orders(visit: &Visit, text: &str) -> Result<Option<String>, Failure> {
-    let request = message!(SearchOrdersRequest {
+    let request = SearchOrdersRequest {
         page_size: 2,
         query: text.to_owned(),
-    });
+        ..Default::default()
+    };
     let page = call!(
         visit.remotes.order,
         order_report_service.search_orders,

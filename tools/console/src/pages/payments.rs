@@ -8,7 +8,7 @@ use tercet_client::{
     failure::Failure,
     view::{DisputeDetailsView, PaymentDetails, PaymentView, ProcessorView},
 };
-use tercet_contracts::{current::payment::v1 as pb, message};
+use tercet_contracts::payment::v1 as pb;
 
 use super::{keep, orders, views};
 use crate::{
@@ -28,10 +28,10 @@ pub(crate) async fn list(visit: Visit) -> Answer {
         (page.payments, page.next_page_token)
     } else {
         command = Command::new("payment failed-refunds");
-        let request = message!(pb::ListFailedRefundsRequest {
+        let request = pb::ListFailedRefundsRequest {
             page_size: 0,
             page_token,
-        });
+        };
         let page = call!(remote, payment_service.list_failed_refunds, request).await?;
         (page.payments, page.next_page_token)
     };
@@ -75,9 +75,9 @@ pub(crate) async fn disputes(visit: Visit) -> Answer {
 
 pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
     let payment = fetch(&visit, &id).await?;
-    let request = message!(pb::GetProcessorDetailsRequest {
+    let request = pb::GetProcessorDetailsRequest {
         payment_id: id.clone(),
-    });
+    };
     let processor = call!(
         visit.remotes.payment,
         payment_admin_service.get_processor_details,
@@ -93,9 +93,9 @@ pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
 }
 
 pub(crate) async fn fetch(visit: &Visit, id: &str) -> Result<PaymentDetails, Failure> {
-    let request = message!(pb::GetPaymentRequest {
+    let request = pb::GetPaymentRequest {
         payment_id: id.to_owned(),
-    });
+    };
     Ok(
         call!(visit.remotes.payment, payment_service.get_payment, request)
             .await?

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 use tercet_client::{call, products, view::CatalogueView};
-use tercet_contracts::current::catalogue::v1 as pb;
+use tercet_contracts::catalogue::v1 as pb;
 
 use super::{optional, stock, views};
 use crate::{

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use tercet_client::view::WholeSagaView;
-use tercet_contracts::current::payment::v1::GatewayCall;
+use tercet_contracts::payment::v1::GatewayCall;
 use tercet_service_kit::clock::{Clock as _, SystemClock};
 
 use crate::{

@@ -9,7 +9,7 @@ use tercet_client::{
     id_forms::{self, Id},
     view::StuckGroupView,
 };
-use tercet_contracts::current::saga::v1 as pb;
+use tercet_contracts::saga::v1 as pb;
 
 use super::{saga_card, views};
 use crate::{
@@ -43,13 +43,6 @@ async fn selection(visit: &Visit) -> Result<(Value, Command), Failure> {
     let is_backward =
         status == pb::saga::Status::Compensating || filter.direction() == pb::Direction::Backward;
     let remote = &visit.remotes.order;
-    let versions = async {
-        match remote.live_versions().await {
-            // An orchestrator of an earlier release.
-            Err(failure) if failure.has_reason("UNIMPLEMENTED") => Ok(None),
-            versions => versions.map(Some),
-        }
-    };
     let ((sagas, next), stuck, versions) = tokio::try_join!(
         remote.search_sagas(&search, oldest_first, 0, visit.get("page").to_owned()),
         call!(
@@ -57,7 +50,7 @@ async fn selection(visit: &Visit) -> Result<(Value, Command), Failure> {
             saga_admin_service.list_stuck_groups,
             pb::ListStuckGroupsRequest::default()
         ),
-        versions,
+        remote.live_versions(),
     )?;
     // Bulk jobs are only for orders. Of the sagas on other pages, only the filter's step is known.
     let is_whole_list = next.is_empty() && visit.get("page").is_empty();
@@ -85,8 +78,6 @@ pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
         "data": whole.data.as_ref().and_then(saga_card::indented),
         "is_live": whole.saga.is_live(),
         "undone_refusal": close_as_undone_refusal(&whole).filter(|_| !visit.is_order(&whole.saga)),
-        // An orchestrator of an earlier release sends neither.
-        "can_select_subject": whole.outline.is_some() || whole.data.is_some(),
         "log": whole.log,
         "interventions": whole.interventions,
     });

@@ -3,7 +3,7 @@
 use axum::response::{IntoResponse as _, Redirect, Response};
 use futures::{FutureExt as _, future::select_ok};
 use tercet_client::{admin::Remotes, call, failure::Failure, remote::Remote, service::Service};
-use tercet_contracts::current::{admin::v1::GetOverviewRequest, saga::v1::ListStuckGroupsRequest};
+use tercet_contracts::{admin::v1::GetOverviewRequest, saga::v1::ListStuckGroupsRequest};
 
 use crate::{
     page::Page,

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 use tercet_client::{call, failure::Failure, view::StockView};
-use tercet_contracts::current::inventory::v1 as pb;
+use tercet_contracts::inventory::v1 as pb;
 
 use super::{optional, views};
 use crate::{

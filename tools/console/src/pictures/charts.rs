@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use tercet_client::view::figure;
-use tercet_contracts::current::order::v1::Minute;
+use tercet_contracts::order::v1::Minute;
 
 use super::percent;
 
@@ -101,17 +101,15 @@ fn axis_top(highest: f64) -> f64 {
 
 #[cfg(test)]
 mod tests {
-    use tercet_contracts::message;
 
     use super::*;
 
     #[test]
     fn endings_are_stacked_below_the_highest_minute() {
-        let minute = |confirmed_count, cancelled_count| {
-            message!(Minute {
-                confirmed_count,
-                cancelled_count,
-            })
+        let minute = |confirmed_count, cancelled_count| Minute {
+            confirmed_count,
+            cancelled_count,
+            ..Default::default()
         };
         let chart = &of(&[minute(3, 1), minute(0, 0), minute(2, 0)])[0];
         assert_eq!(chart["summary"], "5 succeeded, 1 failed, 0 unfinished");

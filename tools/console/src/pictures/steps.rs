@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use tercet_client::view::{SagaLogView, SagaView};
-use tercet_contracts::current::saga::v1::saga::Status;
+use tercet_contracts::saga::v1::saga::Status;
 use tercet_saga::{Class, Direction, Entry, STEP_LEFT_OUT};
 
 use super::{

@@ -91,7 +91,7 @@ pub struct Load {
     #[arg(long, value_name = "MS", default_value_t = 0, value_parser = value_parser!(u32).range(..=50))]
     database_delay_ms: u32,
     /// Also measure plain SQL clients that write the same rows, for comparison
-    #[arg(long, visible_alias = "floor", conflicts_with = "timed")]
+    #[arg(long, conflicts_with = "timed")]
     sql_baseline: bool,
     /// Measure again after storing so many old orders, with about 2 kB of disk each
     #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=100_000_000))]

@@ -2,17 +2,14 @@
 
 use anyhow::Context as _;
 use sqlx::{Connection as _, PgConnection};
-use tercet_contracts::{
-    current::{inventory::v1 as inventory, payment::v1 as payment},
-    message,
-};
+use tercet_contracts::{inventory::v1 as inventory, payment::v1 as payment};
 use tonic::{Code, Status};
 use uuid::Uuid;
 
 use super::{clients::Clients, retry::retry};
 use crate::stack::Part;
 pub(super) use tercet_client::view::PaymentView as Paid;
-use tercet_client::view::{WholeOrderView, state};
+use tercet_client::view::{OrderView, state};
 use tercet_inspect::{
     ending::Ended,
     records::{
@@ -31,10 +28,7 @@ pub(super) struct Facts {
 }
 
 impl Facts {
-    pub(super) async fn gather(
-        clients: &Clients<'_>,
-        order: WholeOrderView,
-    ) -> anyhow::Result<Self> {
+    pub(super) async fn gather(clients: &Clients<'_>, order: OrderView) -> anyhow::Result<Self> {
         let databases = clients.stack().databases();
         let orders = read(&databases.order.admin_url, &order.order_id).await?;
         let order: Order = orders
@@ -87,9 +81,9 @@ async fn read<T: Stored>(database: &str, id: &str) -> anyhow::Result<Vec<T>> {
 
 /// The payment as payment-service returns it; `None` if it is not found.
 pub(super) async fn paid(clients: &Clients<'_>, payment_id: &str) -> anyhow::Result<Option<Paid>> {
-    let message = message!(payment::GetPaymentRequest {
+    let message = payment::GetPaymentRequest {
         payment_id: payment_id.to_owned(),
-    });
+    };
     let remote = clients.payments();
     let answer = retry(async || {
         let request = remote.request(message.clone());

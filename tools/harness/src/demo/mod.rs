@@ -20,13 +20,9 @@ mod scenarios;
 mod suggestions;
 mod traces;
 
-pub use report::Addresses;
 pub use run::run;
 pub(crate) use run::{Options, run_with};
 pub(crate) use scenarios::names as scenario_names;
 pub use tercet_inspect::ending::Check;
 
 use tercet_inspect::ending;
-
-#[doc(hidden)]
-pub use crate::compat::demo::*;

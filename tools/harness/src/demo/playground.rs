@@ -4,12 +4,9 @@ use std::{cell::RefCell, time::Duration};
 
 use anyhow::{Context as _, anyhow};
 use futures::StreamExt as _;
-use tercet_client::{call, failure::Failure, ids, view::WholeOrderView};
+use tercet_client::{call, failure::Failure, ids, view::OrderView};
 use tercet_console::{Play, Playground, Reply};
-use tercet_contracts::{
-    current::saga::v1::{GetSagaRequest, RetrySagaRequest, Wish},
-    message,
-};
+use tercet_contracts::saga::v1::{GetSagaRequest, RetrySagaRequest, Wish};
 use tercet_inventory_model::State;
 use tercet_testbed::until;
 use tokio::{
@@ -56,7 +53,7 @@ pub(super) struct Player<'a> {
     clients: &'a Clients<'a>,
     parts: Vec<Part>,
     /// The orders whose refunds are refused.
-    refused: RefCell<Vec<WholeOrderView>>,
+    refused: RefCell<Vec<OrderView>>,
     /// Making a saga stuck takes all stock of a product.
     one_at_a_time: Mutex<()>,
 }
@@ -115,7 +112,6 @@ impl<'a> Player<'a> {
             Play::Kill(position) => stack.kill_supervised(part(position)?)?,
             Play::Pause(position) => *paused = Some(stack.pause_supervised(part(position)?)?),
             Play::AllowRefunds => return self.allow_refunds().await.map(Some),
-            _ => return Err(Failure::usage("the demo cannot do that")),
         }
         Ok(None)
     }
@@ -141,14 +137,14 @@ impl<'a> Player<'a> {
             if saga.stuck_reason.is_empty() {
                 return Ok(Some(()));
             }
-            let request = message!(RetrySagaRequest {
+            let request = RetrySagaRequest {
                 saga_id: saga.saga_id,
                 wish: Some(Wish {
                     actor: "playground".to_owned(),
                     reason: "the card processor allows the refund now".to_owned(),
                     expected_version: saga.version,
                 }),
-            });
+            };
             match call!(remote, saga_admin_service.retry_saga, request).await {
                 Err(failure) if failure.has_reason("SAGA_CHANGED") => Ok(None),
                 // It has finished, or a visitor has closed it.
@@ -183,7 +179,7 @@ impl<'a> Player<'a> {
             let saga = call!(
                 remote,
                 saga_admin_service.get_saga,
-                message!(GetSagaRequest { saga_id })
+                GetSagaRequest { saga_id }
             )
             .await
             .ok();

@@ -6,7 +6,7 @@ use serde::Serialize;
 use tercet_client::{
     screen::{TextStyle, seconds, wrap},
     timeline::Timeline,
-    view::WholeOrderView,
+    view::OrderView,
 };
 use tercet_inspect::audit;
 
@@ -26,7 +26,7 @@ pub(crate) struct ScenarioReport {
     /// Whether all checks passed.
     pub ok: bool,
     /// The order, if it was placed.
-    pub order: Option<WholeOrderView>,
+    pub order: Option<OrderView>,
     /// The expected values, beside the actual ones.
     pub checks: Vec<Check>,
     /// Why the scenario stopped early.
@@ -83,7 +83,7 @@ impl ScenarioReport {
 
 /// The addresses of the system, and its logs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Addresses {
+pub(crate) struct Addresses {
     /// `host:port` of each process: gRPC or HTTP.
     pub listen: std::collections::BTreeMap<String, String>,
     /// Kafka.
@@ -233,7 +233,7 @@ mod tests {
         screen::Tone,
         timeline::{Moment, Who},
     };
-    use tercet_contracts::{current::order::v1::Order, message};
+    use tercet_contracts::order::v1::Order;
     use time::{Duration as Span, OffsetDateTime, macros::datetime};
 
     use super::*;
@@ -247,9 +247,10 @@ mod tests {
 
     fn declined() -> ScenarioReport {
         let mut report = ScenarioReport::new(2, &scenarios::ALL[1], Duration::from_millis(412));
-        report.order = Some(WholeOrderView::from(message!(Order {
+        report.order = Some(OrderView::from(Order {
             order_id: "0193a1b2-0000-7000-8000-000000000002".to_owned(),
-        })));
+            ..Default::default()
+        }));
         report.timeline = Timeline::new(vec![
             moment(
                 0,

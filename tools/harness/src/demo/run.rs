@@ -13,7 +13,7 @@ use tercet_client::{
     signals,
     timeline::Timeline,
 };
-use tercet_contracts::current::order::v1::order::State;
+use tercet_contracts::order::v1::order::State;
 use tercet_testbed::local::{DockerPostgres, LocalJaeger};
 
 use super::{

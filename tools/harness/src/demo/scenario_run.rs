@@ -8,14 +8,11 @@ use tercet_client::{
     ids,
     remote::Remote,
     timeline::{Moment, Who},
-    view::{StockView, WholeOrderView},
+    view::{OrderView, StockView},
 };
 use tercet_contracts::{
-    current::{
-        inventory::v1 as inventory,
-        order::v1::{self as orders, OrderLine, PlaceOrderRequest},
-    },
-    message,
+    inventory::v1 as inventory,
+    order::v1::{self as orders, OrderLine, PlaceOrderRequest},
 };
 use tercet_inventory_model::State;
 use tercet_payment_model::Status as PaymentStatus;
@@ -44,7 +41,7 @@ pub(super) struct ScenarioRun<'a> {
 /// The part of a run that the report shows.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Record {
-    pub(super) order: Option<WholeOrderView>,
+    pub(super) order: Option<OrderView>,
     /// The scenario's own actions.
     pub(super) moments: Vec<Moment>,
 }
@@ -71,7 +68,7 @@ impl<'a> ScenarioRun<'a> {
         &self,
         basket: &[(&str, i64)],
         card: &str,
-    ) -> anyhow::Result<WholeOrderView> {
+    ) -> anyhow::Result<OrderView> {
         let service = OrderService::LongReservation;
         self.place_with(service, basket, card, &ids::fresh_key())
             .await
@@ -84,7 +81,7 @@ impl<'a> ScenarioRun<'a> {
         basket: &[(&str, i64)],
         card: &str,
         key: &str,
-    ) -> anyhow::Result<WholeOrderView> {
+    ) -> anyhow::Result<OrderView> {
         self.send(service, self.place_order_request(basket, card), key)
             .await
     }
@@ -94,7 +91,7 @@ impl<'a> ScenarioRun<'a> {
         &self,
         service: OrderService,
         basket: &[(&str, i64)],
-    ) -> anyhow::Result<WholeOrderView> {
+    ) -> anyhow::Result<OrderView> {
         self.place_with_hold(service, basket, challenge::CARD).await
     }
 
@@ -104,14 +101,14 @@ impl<'a> ScenarioRun<'a> {
         service: OrderService,
         basket: &[(&str, i64)],
         card: &str,
-    ) -> anyhow::Result<WholeOrderView> {
+    ) -> anyhow::Result<OrderView> {
         let mut message = self.place_order_request(basket, card);
         message.customer_present = true;
         self.send(service, message, &ids::fresh_key()).await
     }
 
     /// Waits for the order's challenge, and passes it at the bank.
-    pub(super) async fn pass_challenge(&self, order: &WholeOrderView) -> anyhow::Result<()> {
+    pub(super) async fn pass_challenge(&self, order: &OrderView) -> anyhow::Result<()> {
         let remote = self.clients.orders(OrderService::LongReservation);
         let payment_id = until("the challenge is open", FINISHED_WITHIN, async || {
             retry(async || challenge::find_open(remote, &order.order_id).await).await
@@ -130,7 +127,7 @@ impl<'a> ScenarioRun<'a> {
         service: OrderService,
         message: PlaceOrderRequest,
         key: &str,
-    ) -> anyhow::Result<WholeOrderView> {
+    ) -> anyhow::Result<OrderView> {
         let remote = self.clients.orders(service);
         let answer = retry(async || {
             let request = keyed(remote, message.clone(), key)?;
@@ -142,16 +139,17 @@ impl<'a> ScenarioRun<'a> {
         });
         let order = answer.await.context("PlaceOrder")?.order;
         let order = order.context("PlaceOrder returned no order")?;
-        let order = WholeOrderView::from(order);
+        let order = OrderView::from(order);
         self.record_order(&order);
         Ok(order)
     }
 
     /// The order's current state.
-    pub(super) async fn order(&self, order_id: &str) -> anyhow::Result<WholeOrderView> {
-        let message = message!(orders::GetOrderRequest {
+    pub(super) async fn order(&self, order_id: &str) -> anyhow::Result<OrderView> {
+        let message = orders::GetOrderRequest {
             order_id: order_id.to_owned(),
-        });
+            ..Default::default()
+        };
         let remote = self.clients.orders(OrderService::LongReservation);
         let answer = retry(async || {
             let request = remote.request(message.clone());
@@ -166,7 +164,7 @@ impl<'a> ScenarioRun<'a> {
     }
 
     /// Waits until the order is finished.
-    pub(super) async fn finished(&self, order_id: &str) -> anyhow::Result<WholeOrderView> {
+    pub(super) async fn finished(&self, order_id: &str) -> anyhow::Result<OrderView> {
         let order = until("the order is finished", FINISHED_WITHIN, async || {
             let order = self.order(order_id).await?;
             self.record_order(&order);
@@ -175,11 +173,11 @@ impl<'a> ScenarioRun<'a> {
         order.await
     }
 
-    pub(super) async fn cancel(&self, order_id: &str) -> anyhow::Result<WholeOrderView> {
+    pub(super) async fn cancel(&self, order_id: &str) -> anyhow::Result<OrderView> {
         self.record_action("cancels the order").await?;
-        let message = message!(orders::CancelOrderRequest {
+        let message = orders::CancelOrderRequest {
             order_id: order_id.to_owned(),
-        });
+        };
         let remote = self.clients.orders(OrderService::LongReservation);
         let key = ids::fresh_key();
         let answer = retry(async || {
@@ -195,10 +193,11 @@ impl<'a> ScenarioRun<'a> {
     }
 
     /// All orders of this scenario's customer.
-    pub(super) async fn orders_of_customer(&self) -> anyhow::Result<Vec<WholeOrderView>> {
-        let message = message!(orders::ListOrdersRequest {
+    pub(super) async fn orders_of_customer(&self) -> anyhow::Result<Vec<OrderView>> {
+        let message = orders::ListOrdersRequest {
             customer_id: self.customer.clone(),
-        });
+            ..Default::default()
+        };
         let remote = self.clients.orders(OrderService::LongReservation);
         let answer = retry(async || {
             let request = remote.request(message.clone());
@@ -209,13 +208,13 @@ impl<'a> ScenarioRun<'a> {
                 .into_inner())
         });
         let orders = answer.await.context("ListOrders")?.orders;
-        Ok(orders.into_iter().map(WholeOrderView::from).collect())
+        Ok(orders.into_iter().map(OrderView::from).collect())
     }
 
     /// Waits until the payment has one of `states`.
     pub(super) async fn payment_reaches(
         &self,
-        order: &WholeOrderView,
+        order: &OrderView,
         states: &[PaymentStatus],
     ) -> anyhow::Result<Paid> {
         let states: Vec<_> = states.iter().map(|it| it.as_str()).collect();
@@ -230,7 +229,7 @@ impl<'a> ScenarioRun<'a> {
     /// Waits until the reservation has `state`.
     pub(super) async fn reservation_reaches(
         &self,
-        order: &WholeOrderView,
+        order: &OrderView,
         state: State,
     ) -> anyhow::Result<()> {
         let state = state.as_str();
@@ -281,10 +280,7 @@ impl<'a> ScenarioRun<'a> {
 
     /// Whether the card processor's first answer to the charge was lost: the call timed out, or the payment
     /// service was killed before it could record it.
-    pub(super) async fn first_answer_was_lost(
-        &self,
-        order: &WholeOrderView,
-    ) -> anyhow::Result<bool> {
+    pub(super) async fn first_answer_was_lost(&self, order: &OrderView) -> anyhow::Result<bool> {
         let order_id = order.order_id.parse().context("invalid order ID")?;
         let sources = self.clients.stack().audit_sources();
         let history = retry(async || history::of_order(&sources, order_id).await).await?;
@@ -293,7 +289,7 @@ impl<'a> ScenarioRun<'a> {
     }
 
     /// Lets the card processor answer the charge that it holds back.
-    pub(super) async fn release_charge(&self, order: &WholeOrderView) -> anyhow::Result<()> {
+    pub(super) async fn release_charge(&self, order: &OrderView) -> anyhow::Result<()> {
         self.record_action("lets the card processor answer").await?;
         // A payment is CHARGING before the card processor is called, and a cancelled one may never call it.
         until("the charge is released", STATE_WITHIN, async || {
@@ -324,21 +320,21 @@ impl<'a> ScenarioRun<'a> {
     }
 
     fn place_order_request(&self, basket: &[(&str, i64)], card: &str) -> PlaceOrderRequest {
-        let lines = basket.iter().map(|&(sku, quantity)| {
-            message!(OrderLine {
-                sku: sku.to_owned(),
-                quantity,
-            })
+        let lines = basket.iter().map(|&(sku, quantity)| OrderLine {
+            sku: sku.to_owned(),
+            quantity,
+            ..Default::default()
         });
-        message!(PlaceOrderRequest {
+        PlaceOrderRequest {
             customer_id: self.customer.clone(),
             currency: "EUR".to_owned(),
             payment_method: card.to_owned(),
             lines: lines.collect(),
-        })
+            ..Default::default()
+        }
     }
 
-    fn record_order(&self, order: &WholeOrderView) {
+    fn record_order(&self, order: &OrderView) {
         self.change_record(|record| record.order = Some(order.clone()));
     }
 

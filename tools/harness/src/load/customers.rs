@@ -11,11 +11,7 @@ use reqwest::StatusCode;
 use serde_json::{Value, json};
 use sqlx::{Connection as _, PgConnection};
 use tercet_client::{ids, remote::Remote, screen::Progress, service::Service};
-use tercet_contracts::{
-    IDEMPOTENCY_KEY,
-    current::{inventory::v1 as inventory, order::v1 as orders},
-    message,
-};
+use tercet_contracts::{IDEMPOTENCY_KEY, inventory::v1 as inventory, order::v1 as orders};
 use tercet_grpc_status::{Code, code_name, decode};
 
 use super::{
@@ -154,15 +150,20 @@ impl Shop {
         number: usize,
         wait_seconds: i32,
     ) -> Result<Placed, NotPlaced> {
-        let lines = basket(number).map(|sku| message!(orders::OrderLine { sku, quantity: 1 }));
-        let message = message!(orders::PlaceOrderRequest {
+        let lines = basket(number).map(|sku| orders::OrderLine {
+            sku,
+            quantity: 1,
+            ..Default::default()
+        });
+        let message = orders::PlaceOrderRequest {
             customer_id: "load".to_owned(),
             currency: "EUR".to_owned(),
             payment_method: self.card.to_owned(),
             lines: lines.collect(),
             customer_present: matches!(self.flow, Flow::Hold | Flow::Challenge),
             wait_seconds,
-        });
+            ..Default::default()
+        };
         if let Flow::Json(http, url) = &self.flow {
             return post(http, url, &message).await;
         }
@@ -244,7 +245,7 @@ async fn confirmed_at(id: &str, end: impl Future<Output = Finished>) -> anyhow::
 /// Whether the order is confirmed. `None` if the stream fails.
 async fn watch_until_finished(service: &Remote, order_id: &str) -> Option<bool> {
     let order_id = order_id.to_owned();
-    let request = service.stream_request(message!(orders::WatchOrderRequest { order_id }));
+    let request = service.stream_request(orders::WatchOrderRequest { order_id });
     let stream = service.order_service().watch_order(request).await;
     let mut changes = stream.ok()?.into_inner();
     loop {

@@ -25,14 +25,11 @@ mod traffic;
 mod usage;
 
 pub(crate) use comparisons::Comparisons;
-pub use database::Writes;
-pub use percentiles::Percentiles;
+pub(crate) use database::Writes;
+pub(crate) use percentiles::Percentiles;
 pub use report::{Cost, Report};
 pub use round::Round;
 pub use run::run;
 pub(crate) use run::{run_rate, run_with};
 pub(crate) use setup::Setup;
-pub use sql_baseline::SqlBaseline;
-
-#[doc(hidden)]
-pub use crate::compat::load::*;
+pub(crate) use sql_baseline::SqlBaseline;

@@ -9,8 +9,5 @@ mod supervisor;
 
 pub(crate) use audit::{all_published, audit};
 pub(crate) use run::{Plan, System, run};
-pub use servers::{BrokerKind, ServerOptions};
+pub(crate) use servers::{BrokerKind, ServerOptions};
 pub(crate) use servers::{Relay, Servers, show_start};
-
-#[doc(hidden)]
-pub use crate::compat::system::*;

@@ -29,7 +29,7 @@ impl Finding {
     }
 
     /// `order 0192…, payment 0192…`.
-    pub fn id_list(&self) -> String {
+    pub(crate) fn id_list(&self) -> String {
         let ids = self.ids.iter().map(|(kind, id)| format!("{kind} {id}"));
         ids.collect::<Vec<_>>().join(", ")
     }

@@ -7,7 +7,6 @@ use crate::endpoints::Part;
 
 /// A source that could not be read, or not to its end.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct LeftOut {
     /// `order database`, `card processor`, …
     pub source: String,

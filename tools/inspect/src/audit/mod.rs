@@ -29,7 +29,8 @@ use secrecy::SecretString;
 use tercet_connect::Variables;
 pub use tercet_processor::Rate;
 use time::OffsetDateTime;
-pub use topics::{Publication, Record, TopicSource, Topics};
+pub use topics::Publication;
+pub use topics::{Record, TopicSource, Topics};
 
 pub use crate::models::{Evidence, Outbox, Sources};
 use crate::{endpoints::SIMULATOR_KEY, models::Sales};
@@ -39,7 +40,6 @@ const FOREIGN_EVENTS_BREAK: &str = "PUBLISHED_IS_REMEMBERED";
 
 /// What an audit reads, and how.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct Options {
     pub settle: Duration,
     /// Only what is unfinished, or has changed at this time or later.

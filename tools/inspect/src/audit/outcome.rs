@@ -23,7 +23,6 @@ const LISTED_MAX: usize = 10_000;
 
 /// An audit's report, and what it does not cover.
 #[derive(Debug, Clone, Serialize)]
-#[non_exhaustive]
 pub struct Outcome {
     /// Not clean if a source was left out.
     #[serde(flatten)]

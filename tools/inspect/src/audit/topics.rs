@@ -74,7 +74,6 @@ pub(super) type Committed = BTreeMap<(Service, i32), i64>;
 
 /// A record, with what is not kept of it.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Record<'a> {
     pub publication: Publication,
     pub payload: &'a [u8],

@@ -27,9 +27,6 @@ use tercet_connect::Variables;
 
 use crate::endpoints::{Endpoints, Part};
 
-#[doc(hidden)]
-pub use crate::compat::doctor::*;
-
 /// The setup to check.
 #[derive(Debug, Clone)]
 pub struct Setup {

@@ -6,9 +6,6 @@ use tokio::{process::Command, time::timeout};
 
 use super::{Check, Purpose, versions};
 
-#[doc(hidden)]
-pub use crate::compat::programs::*;
-
 /// Most print their version in milliseconds; Java takes a moment, and a dead Docker socket longer.
 const TIMEOUT: Duration = Duration::from_secs(4);
 

@@ -8,7 +8,8 @@ use std::time::Duration;
 use serde::Deserialize;
 use tercet_client::{probe::io_error, service::PerService};
 
-pub use kafka::{Broker, Group};
+pub use kafka::Broker;
+pub use kafka::Group;
 pub use tercet_client::probe::{bounded, connect};
 
 use crate::{
@@ -75,7 +76,7 @@ pub(crate) fn connection_limit_remedy(why: &str) -> Option<&'static str> {
 }
 
 /// Why a database did not do what it was asked, without the error's category.
-pub fn database_error(error: &sqlx::Error) -> String {
+pub(crate) fn database_error(error: &sqlx::Error) -> String {
     if let sqlx::Error::Io(_) | sqlx::Error::Tls(_) = error
         && let Some(refusal) = tercet_connect::postgres::refusal(error, "the database URL")
     {

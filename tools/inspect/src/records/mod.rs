@@ -14,6 +14,3 @@ pub use tercet_model::{
 pub use tercet_order_model::rows::{CancelReason, DeadLetter, MissingLine, Order, Saga};
 pub use tercet_payment_model::rows::{GatewayCall, LedgerEntry, Payment, PendingRefund, Refund};
 pub use tercet_processor::{Account, Charge, Dispute, GatewayRefund, ProcessorRecords};
-
-#[doc(hidden)]
-pub use crate::compat::records::*;

@@ -76,7 +76,7 @@ impl Cause {
     }
 
     /// Whether there is nothing to do.
-    pub fn is_normal(self) -> bool {
+    pub(crate) fn is_normal(self) -> bool {
         matches!(
             self,
             Self::Confirmed | Self::Cancelled | Self::Compensating | Self::Running

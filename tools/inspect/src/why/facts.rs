@@ -105,7 +105,7 @@ impl Facts {
     }
 
     /// Why the rows of a database are not known: they are missing, or their table is locked.
-    pub fn not_read(&self, service: Service) -> Option<String> {
+    pub(crate) fn not_read(&self, service: Service) -> Option<String> {
         match &self.databases[service] {
             Err(Missing::NoAnswer(why)) => {
                 Some(format!("the {service} database does not answer: {why}"))

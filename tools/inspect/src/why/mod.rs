@@ -15,10 +15,12 @@ use tercet_order_model::archive::Tombstone;
 use tokio::time::{Instant, timeout_at};
 
 pub use cause::Cause;
-pub use causes::diagnose;
+pub(crate) use causes::diagnose;
 pub use facts::Facts;
-pub use gather::{READ_WITHIN, gather};
-pub use report::{Also, Diagnosis, Evidence, Report, draw_body};
+pub(crate) use gather::READ_WITHIN;
+pub use gather::gather;
+pub use report::Diagnosis;
+pub use report::{Evidence, Report, draw_body};
 pub use tercet_client::id_forms as id;
 
 use crate::endpoints::Endpoints;

@@ -4,7 +4,7 @@ use std::io::Write;
 
 use anyhow::Context as _;
 use tercet_client::{failure::Failure, remote::Remote, screen::Progress};
-use tercet_contracts::current::catalogue::v1::Product;
+use tercet_contracts::catalogue::v1::Product;
 use tercet_money::{Currency, Money};
 use tercet_spreadsheet::{marked, marked_code};
 

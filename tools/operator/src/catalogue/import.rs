@@ -7,11 +7,11 @@ use std::collections::HashMap;
 
 use tercet_client::{call, failure::Failure, remote::Remote, screen::Progress};
 use tercet_contracts::{
-    catalogue::BATCH_MAX,
-    current::{
-        catalogue::v1::{ImportProductsRequest, ImportedProduct},
-        inventory::v1::{CountReplacement, ReplaceCountsRequest, Stock as Level},
+    catalogue::{
+        BATCH_MAX,
+        v1::{ImportProductsRequest, ImportedProduct},
     },
+    inventory::v1::{CountReplacement, ReplaceCountsRequest, Stock as Level},
 };
 
 use super::{

@@ -16,7 +16,7 @@ use tercet_client::{
     failure::Failure,
     remote::{PAGE_SIZE_MAX, Remote},
 };
-use tercet_contracts::current::{
+use tercet_contracts::{
     catalogue::v1 as pb,
     inventory::v1::{BatchGetStockRequest, Stock},
 };

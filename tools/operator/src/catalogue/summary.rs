@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 use tercet_client::screen::{Record, TextStyle, Tone, hanging, table};
-use tercet_contracts::current::catalogue::v1::ImportedProduct;
+use tercet_contracts::catalogue::v1::ImportedProduct;
 
 use super::file::{EXPORTED, Item};
 

@@ -15,9 +15,9 @@ use tercet_client::{
     remote::{Remote, required, with_operator},
     screen::Screen,
     send,
-    view::{ReturnView, WaitingOrderView, WholeOrderView, money},
+    view::{OrderView, ReturnView, WaitingOrderView, money},
 };
-use tercet_contracts::{current::order::v1 as pb, message};
+use tercet_contracts::order::v1 as pb;
 use tokio::time::{Instant, sleep};
 use tonic::{Request, Response};
 
@@ -189,11 +189,11 @@ impl AfterSale {
                 target,
                 accept_withdrawn,
             } => {
-                let message = message!(pb::ClaimOrderRequest {
+                let message = pb::ClaimOrderRequest {
                     order_id: target.order_id.clone(),
                     accept_withdrawn,
-                    packer: target.actor.clone()
-                });
+                    packer: target.actor.clone(),
+                };
                 let request = target.signed(remote.request(message));
                 send!(remote, order_service.claim_order, request)
                     .await?
@@ -207,10 +207,10 @@ impl AfterSale {
                     .order
             }
             Self::Release(target) => {
-                let message = message!(pb::ReleaseClaimRequest {
+                let message = pb::ReleaseClaimRequest {
                     order_id: target.order_id.clone(),
-                    packer: target.actor.clone()
-                });
+                    packer: target.actor.clone(),
+                };
                 let request = target.signed(remote.request(message));
                 send!(remote, order_service.release_claim, request)
                     .await?
@@ -233,7 +233,7 @@ impl AfterSale {
                 answer.into_inner().order
             }
         };
-        screen.one(&WholeOrderView::of(order)?, WholeOrderView::draw);
+        screen.one(&OrderView::of(order)?, OrderView::draw);
         Ok(())
     }
 }
@@ -245,7 +245,7 @@ async fn replace(
     lines: Vec<pb::Units>,
     given_key: Option<String>,
 ) -> Result<(), Failure> {
-    let original = WholeOrderView::fetch(remote, target.order_id.clone()).await?;
+    let original = OrderView::fetch(remote, target.order_id.clone()).await?;
     let key = key(given_key, screen);
     let request = target.signed(remote.keyed(replacement(&original, lines), &key)?);
     let place = || async { remote.order_service().place_order(copy(&request)).await };
@@ -254,10 +254,7 @@ async fn replace(
         .map(Response::into_inner)
         .map_err(|status| remote.failure("PlaceOrder", &status));
     let order = confirmed_replacement(remote, placed, REMEDY).await;
-    screen.one(
-        &order.map_err(|it| with_key(it, &key))?,
-        WholeOrderView::draw,
-    );
+    screen.one(&order.map_err(|it| with_key(it, &key))?, OrderView::draw);
     Ok(())
 }
 
@@ -291,7 +288,7 @@ impl Return {
                 Failure::new(Exit::Refused, what).advise(format!("tercet why {}", order.order_id))
             );
         }
-        screen.one(&order, WholeOrderView::draw);
+        screen.one(&order, OrderView::draw);
         if taken.is_pending() {
             screen.suggest(&format!("tercet why {}", order.order_id));
         }
@@ -314,7 +311,7 @@ fn draw_quote(planned: &ReturnView, currency: &str) -> String {
 async fn take_back(
     remote: &Remote,
     request: &Request<pb::ReturnLinesRequest>,
-) -> Result<(WholeOrderView, ReturnView), Failure> {
+) -> Result<(OrderView, ReturnView), Failure> {
     let began = Instant::now();
     loop {
         let send = || async { remote.order_service().return_lines(copy(request)).await };
@@ -325,7 +322,7 @@ async fn take_back(
                 let answer = answer?.into_inner();
                 let taken = ReturnView::from(required(answer.order_return, "return")?);
                 if !(may_wait && taken.is_pending()) {
-                    return Ok((WholeOrderView::of(answer.order)?, taken));
+                    return Ok((OrderView::of(answer.order)?, taken));
                 }
             }
         }

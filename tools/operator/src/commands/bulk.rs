@@ -13,7 +13,7 @@ use tercet_client::{
     settings::Global,
     view::{BulkItemView, BulkJobView, WholeBulkJobView},
 };
-use tercet_contracts::current::bulk::v1::{self as pb, bulk_job::Action};
+use tercet_contracts::bulk::v1::{self as pb, bulk_job::Action};
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
@@ -35,7 +35,7 @@ Examples:
   tercet bulk retry --stuck --step charge-payment --reason \"the card processor is back\"")]
     Retry(Prepare<SagaFilter>),
     /// Compensate the selected RUNNING sagas and cancel their orders
-    #[command(name = "compensate", alias = "turn-back")]
+    #[command(name = "compensate")]
     TurnBack(Prepare<SagaFilter>),
     /// Handle the selected dead letters again
     Redrive(Prepare<DeadLetterFilter>),
@@ -174,7 +174,7 @@ impl Bulk {
 }
 
 type Filters = (
-    Option<tercet_contracts::current::saga::v1::SagaFilter>,
+    Option<tercet_contracts::saga::v1::SagaFilter>,
     Option<pb::DeadLetterFilter>,
 );
 

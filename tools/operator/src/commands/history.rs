@@ -11,7 +11,7 @@ use tercet_client::{
     timeline::history_cut,
     view::{clock, timestamp},
 };
-use tercet_contracts::{current::order::v1 as pb, message};
+use tercet_contracts::order::v1 as pb;
 
 use crate::commands::payment::OperatorAction;
 
@@ -23,7 +23,7 @@ pub(super) async fn show(
     let history = call!(
         remote,
         order_history_service.get_order_history,
-        message!(pb::GetOrderHistoryRequest { order_id })
+        pb::GetOrderHistoryRequest { order_id }
     )
     .await?;
     let cut = history_cut(history.events.len());
@@ -65,7 +65,7 @@ impl Rebuild {
         call!(
             remote,
             order_history_service.rebuild_order_history,
-            message!(pb::RebuildOrderHistoryRequest { actor, reason })
+            pb::RebuildOrderHistoryRequest { actor, reason }
         )
         .await?;
         screen.one(&json!({ "rebuilding": true }), |_, _| {

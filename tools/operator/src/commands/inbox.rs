@@ -13,7 +13,7 @@ use tercet_client::{
     settings::Global,
     view::{DeadLetterView, WholeDeadLetterView},
 };
-use tercet_contracts::current::inbox::v1 as pb;
+use tercet_contracts::inbox::v1 as pb;
 use tercet_inbox::dead_letters::{self, DeadLetter, Redriven};
 use tokio::time::{Instant, sleep};
 

@@ -12,7 +12,7 @@ use tercet_client::{
     screen::Screen,
     view::{ClosedSagaView, SagaView, WholeSagaView},
 };
-use tercet_contracts::{current::saga::v1 as pb, message};
+use tercet_contracts::saga::v1 as pb;
 
 const REPEATS_MAX: usize = 5;
 
@@ -39,16 +39,8 @@ pub struct Close {
     #[command(flatten)]
     intervention: Intervention,
     /// How its steps count. First make that true at the participants
-    #[arg(
-        long = "as",
-        value_enum,
-        value_name = "END",
-        required_unless_present = "order"
-    )]
-    end: Option<CloseAs>,
-    /// The released name of `--as`. It never asks, because a script with it may run in a terminal.
-    #[arg(long, value_enum, conflicts_with = "end", hide = true)]
-    order: Option<CloseAs>,
+    #[arg(long = "as", value_enum, value_name = "END")]
+    end: CloseAs,
     /// On a terminal, close without asking
     #[arg(long)]
     yes: bool,
@@ -112,10 +104,10 @@ impl Intervention {
     pub(super) async fn retry(self, remote: &Remote, screen: &Screen) -> Result<(), Failure> {
         let remote = &self.restored.apply(remote);
         let retry = async |saga_id: String, wish: pb::Wish| -> Result<SagaView, Failure> {
-            let request = message!(pb::RetrySagaRequest {
+            let request = pb::RetrySagaRequest {
                 saga_id,
-                wish: Some(wish)
-            });
+                wish: Some(wish),
+            };
             let answer = call!(remote, saga_admin_service.retry_saga, request).await?;
             Ok(required(answer.saga, "saga")?.into())
         };
@@ -125,10 +117,10 @@ impl Intervention {
     pub(super) async fn compensate(self, remote: &Remote, screen: &Screen) -> Result<(), Failure> {
         let remote = &self.restored.apply(remote);
         let compensate = async |saga_id: String, wish: pb::Wish| -> Result<SagaView, Failure> {
-            let request = message!(pb::TurnBackSagaRequest {
+            let request = pb::TurnBackSagaRequest {
                 saga_id,
-                wish: Some(wish)
-            });
+                wish: Some(wish),
+            };
             let answer = call!(remote, saga_admin_service.turn_back_saga, request).await?;
             Ok(required(answer.saga, "saga")?.into())
         };
@@ -144,16 +136,14 @@ impl Intervention {
 
 impl Close {
     pub(super) async fn run(self, remote: &Remote, screen: &Screen) -> Result<(), Failure> {
-        let end = match self.end.or(self.order) {
-            Some(CloseAs::Done) => End::Done,
-            Some(CloseAs::Undone) => End::Undone,
-            None => return Err(Failure::usage("add --as done or --as undone")),
+        let end = match self.end {
+            CloseAs::Done => End::Done,
+            CloseAs::Undone => End::Undone,
         };
         let seen = fetch(remote, &self.intervention.saga_id).await?;
         // A script is never asked, and a saga that is not stuck is refused anyway.
         let is_person = screen.is_live() && io::stdin().is_terminal();
-        let asks =
-            is_person && !self.yes && self.order.is_none() && !seen.saga.stuck_reason.is_empty();
+        let asks = is_person && !self.yes && !seen.saga.stuck_reason.is_empty();
         if let Some(warning) = seen.close_warning(end).filter(|_| asks) {
             screen.message(&screen.message_style().warn(&warning));
             if !screen.confirm("Close the saga?") {

@@ -35,9 +35,6 @@ use clap::Subcommand;
 
 pub use tercet_client::admin::AuditLog;
 
-#[doc(hidden)]
-pub use crate::compat::commands::*;
-
 use tercet_client::{failure::Failure, screen::Screen, settings::Global};
 use tercet_inspect::doctor::{Check, Purpose};
 

@@ -12,12 +12,9 @@ use tercet_client::{
     remote::{Remote, with_operator},
     screen::{Screen, TextStyle},
     settings::Global,
-    view::{CancelView, WholeOrderView, money},
+    view::{CancelView, OrderView, money},
 };
-use tercet_contracts::{
-    current::order::v1::{self as pb, OrderLine, PlaceOrderRequest, Units, order::State},
-    message,
-};
+use tercet_contracts::order::v1::{self as pb, OrderLine, PlaceOrderRequest, Units, order::State};
 use tercet_money::{Currency, Money};
 use tokio::time::{Instant, sleep};
 use tokio_stream::StreamExt as _;
@@ -174,14 +171,13 @@ pub(super) fn advise_why(mut failure: Failure, id: &str) -> Failure {
 
 impl Place {
     async fn run(self, remote: &Remote, screen: &Screen) -> Result<(), Failure> {
-        let lines = self.lines.into_iter().map(|line| {
-            message!(OrderLine {
-                sku: line.sku,
-                quantity: line.quantity
-            })
+        let lines = self.lines.into_iter().map(|line| OrderLine {
+            sku: line.sku,
+            quantity: line.quantity,
+            ..Default::default()
         });
         let expected = self.expect_total.map(|it| parse_total(&it, &self.currency));
-        let message = message!(PlaceOrderRequest {
+        let message = PlaceOrderRequest {
             customer_id: self.customer,
             currency: self.currency,
             payment_method: self.card,
@@ -189,11 +185,12 @@ impl Place {
             validate_only: self.dry_run,
             customer_present: self.customer_present,
             expected_total_minor: expected.transpose()?,
-            reference: self.reference.unwrap_or_default()
-        });
+            reference: self.reference.unwrap_or_default(),
+            ..Default::default()
+        };
         if self.dry_run {
             let answer = call!(remote, order_service.place_order, message).await?;
-            let order = WholeOrderView::of(answer.order)?;
+            let order = OrderView::of(answer.order)?;
             screen.one(&order, |order, _| {
                 let total = money(order.total_minor, &order.currency);
                 format!("{} would cost {total}", order.basket())
@@ -205,14 +202,14 @@ impl Place {
         let place = || async { remote.order_service().place_order(copy(&request)).await };
         let answer = reconnecting(place).await;
         let answer = answer.map_err(|it| with_key(remote.failure("PlaceOrder", &it), &key))?;
-        let order = WholeOrderView::of(answer.into_inner().order)?;
+        let order = OrderView::of(answer.into_inner().order)?;
         if self.watch {
             screen.note(&format!("order: {}", order.order_id));
             let watched = watch(remote, screen, &order.order_id).await;
             let ended = watched.map_err(|failure| with_key(failure, &key))?;
             return check_end(&ended, State::Confirmed);
         }
-        screen.one(&order, WholeOrderView::draw);
+        screen.one(&order, OrderView::draw);
         screen.suggest(&format!("tercet order watch {}", order.order_id));
         Ok(())
     }
@@ -231,7 +228,7 @@ impl Cancel {
         let remote = &self.restored.apply(remote);
         let key = key(self.key, screen);
         let order_id = self.order_id.clone();
-        let mut request = remote.keyed(message!(pb::CancelOrderRequest { order_id }), &key)?;
+        let mut request = remote.keyed(pb::CancelOrderRequest { order_id }, &key)?;
         if self.reason.is_some() || self.restored.accept_restored {
             let reason = self.reason.as_deref().unwrap_or_default();
             request = with_operator(request, &self.actor, reason);
@@ -239,12 +236,12 @@ impl Cancel {
         let cancel = || async { remote.order_service().cancel_order(copy(&request)).await };
         let answer = reconnecting(cancel).await;
         let answer = answer.map_err(|it| with_key(remote.failure("CancelOrder", &it), &key))?;
-        let order = WholeOrderView::of(answer.into_inner().order)?;
+        let order = OrderView::of(answer.into_inner().order)?;
         if self.watch {
             let ended = watch(remote, screen, &self.order_id).await?;
             return check_end(&ended, State::Cancelled);
         }
-        screen.one(&order, WholeOrderView::draw_short);
+        screen.one(&order, OrderView::draw_short);
         if !order.has_ended() {
             screen.suggest(&format!("tercet order watch {}", order.order_id));
         }
@@ -254,26 +251,25 @@ impl Cancel {
 
 impl List {
     async fn run(self, remote: &Remote, screen: &Screen) -> Result<(), Failure> {
-        let orders =
-            pages::collect::<_, WholeOrderView>(self.limit, async |page_size, page_token| {
-                self.filter.list(remote, page_size, page_token).await
-            })
-            .await?;
+        let orders = pages::collect::<_, OrderView>(self.limit, async |page_size, page_token| {
+            self.filter.list(remote, page_size, page_token).await
+        })
+        .await?;
         orders.print(screen);
         Ok(())
     }
 }
 
 async fn get(remote: &Remote, screen: &Screen, order_id: String) -> Result<(), Failure> {
-    let found = WholeOrderView::fetch(remote, order_id).await;
+    let found = OrderView::fetch(remote, order_id).await;
     let found = found.map_err(|failure| failure.advise("tercet order list"))?;
-    screen.one(&found, WholeOrderView::draw);
+    screen.one(&found, OrderView::draw);
     screen.suggest(&format!("tercet saga show {}", found.latest_saga_id()));
     Ok(())
 }
 
 /// What the latest request for the order has asked for.
-fn requested_state(order: &WholeOrderView) -> State {
+fn requested_state(order: &OrderView) -> State {
     let reason = order.cancel_reason.as_ref();
     let was_asked = reason.is_some_and(|why| why.reason.starts_with("CANCELLED_BY_"));
     if was_asked || !order.cancel_saga_id.is_empty() {
@@ -284,7 +280,7 @@ fn requested_state(order: &WholeOrderView) -> State {
 }
 
 /// A script must not take a declined order for a paid one, nor a refused cancel for a refund.
-fn check_end(order: &WholeOrderView, requested: State) -> Result<(), Failure> {
+fn check_end(order: &OrderView, requested: State) -> Result<(), Failure> {
     if order.order_state() == requested {
         return Ok(());
     }
@@ -299,16 +295,12 @@ fn check_end(order: &WholeOrderView, requested: State) -> Result<(), Failure> {
 }
 
 /// Follows the order until it has finished, also while order-service is restarted.
-async fn watch(
-    remote: &Remote,
-    screen: &Screen,
-    order_id: &str,
-) -> Result<WholeOrderView, Failure> {
+async fn watch(remote: &Remote, screen: &Screen, order_id: &str) -> Result<OrderView, Failure> {
     let (mut last, mut give_up_at) = (None, Instant::now() + RECONNECT_MAX);
     loop {
         let followed = follow(remote, screen, order_id, &mut last, &mut give_up_at).await;
         match &last {
-            Some(order) if WholeOrderView::has_ended(order) => {
+            Some(order) if OrderView::has_ended(order) => {
                 screen.suggest(&format!("tercet saga show {}", order.latest_saga_id()));
                 return Ok(order.clone());
             }
@@ -329,18 +321,18 @@ async fn follow(
     remote: &Remote,
     screen: &Screen,
     order_id: &str,
-    last: &mut Option<WholeOrderView>,
+    last: &mut Option<OrderView>,
     give_up_at: &mut Instant,
 ) -> Result<(), Failure> {
     let order_id = order_id.to_owned();
     // Without a deadline: an order may wait minutes for a bank, and the server limits the stream.
-    let request = remote.stream_request(message!(pb::WatchOrderRequest { order_id }));
+    let request = remote.stream_request(pb::WatchOrderRequest { order_id });
     let open = || async { remote.order_service().watch_order(copy(&request)).await };
     let answer = reconnecting(open).await;
     let failure = |status| remote.failure("WatchOrder", &status);
     let mut changes = answer.map_err(failure)?.into_inner();
     while let Some(change) = changes.next().await {
-        let order = WholeOrderView::of(change.map_err(failure)?.order)?;
+        let order = OrderView::of(change.map_err(failure)?.order)?;
         if last.as_ref() != Some(&order) {
             screen.next(&order, draw_change);
         }
@@ -349,7 +341,7 @@ async fn follow(
     Ok(())
 }
 
-fn draw_change(order: &WholeOrderView, style: TextStyle) -> String {
+fn draw_change(order: &OrderView, style: TextStyle) -> String {
     let reason = order.cancel_reason.as_ref();
     let why = reason.map_or_else(|| order.stage.clone(), CancelView::sentence);
     let padding = " ".repeat(10_usize.saturating_sub(order.state.len()));

@@ -13,7 +13,7 @@ use tercet_client::{
     screen::Screen,
     service::Service,
 };
-use tercet_contracts::current::events::v1::EventDiscarded;
+use tercet_contracts::events::v1::EventDiscarded;
 use tercet_error_chain::chain;
 use tercet_inspect::{endpoints::Databases, health::bounded};
 use tercet_outbox::quarantine::{self, Justification};
@@ -74,7 +74,7 @@ Example:
 }
 
 #[derive(Debug, Args)]
-pub struct Decide {
+pub(crate) struct Decide {
     /// The event's id
     #[arg(value_name = "EVENT_ID")]
     event_id: Uuid,

@@ -29,7 +29,6 @@ TLS, credentials and retention have the same variables as in the services; see `
 
 Example:
   tercet outbox relay --database-url postgres://shop@localhost/shop --kafka-brokers localhost:9092 --source //shop")]
-#[non_exhaustive]
 pub struct Args {
     /// The database with the outbox
     // Parsed later: clap's error would show the password.

@@ -17,7 +17,6 @@ The SQL is one statement. It creates only what is missing and keeps all events, 
 
 Example:
   tercet outbox schema --grant shop | psql -v ON_ERROR_STOP=1 \"$OWNER_URL\"")]
-#[non_exhaustive]
 pub struct Args {
     /// Also let this role write, publish and operate events; can be repeated
     #[arg(long, value_name = "ROLE", value_parser = quoted_role)]

@@ -13,7 +13,7 @@ use tercet_client::{
     settings::Global,
     view::{LiveVersionView, OverviewView},
 };
-use tercet_contracts::current::admin::v1::ListAuditEntriesRequest;
+use tercet_contracts::admin::v1::ListAuditEntriesRequest;
 
 pub(super) async fn audit_log(
     options: AuditLog,
@@ -55,8 +55,6 @@ pub(super) async fn run(global: &Global, screen: &Screen) -> Result<(), Failure>
     if let Some(orchestrator) = own {
         match OwnOverview::read(&orchestrator).await {
             Ok(overview) => rows.push(Row::Own(overview)),
-            // An orchestrator of an earlier release has no figures, which must not fail the shop's overview.
-            Err(failure) if names_a_shop && failure.has_reason("UNIMPLEMENTED") => {}
             Err(failure) => failures.push(failure),
         }
     }

@@ -12,14 +12,11 @@ use tercet_client::{
     screen::Screen,
     settings::{Global, Output},
     view::{
-        DisputeDetailsView, FailedRefundView, PaymentDetails, PaymentView, ProcessorView,
-        RefundView, WholeOrderView, WholePaymentView,
+        DisputeDetailsView, FailedRefundView, OrderView, PaymentDetails, PaymentView,
+        ProcessorView, RefundView, WholePaymentView,
     },
 };
-use tercet_contracts::{
-    current::payment::v1::{self as pb, refund::State as RefundState},
-    message,
-};
+use tercet_contracts::payment::v1::{self as pb, refund::State as RefundState};
 use tercet_money::{Currency, Money};
 use tokio::time::Instant;
 use uuid::Uuid;
@@ -59,7 +56,6 @@ It waits up to ten seconds for the result. Exit code 4 if the refund is refused 
     Refund(Refund),
     /// Reopen a payment that was closed without money: the card processor is queried again, and what it
     /// captured is refunded
-    #[command(alias = "doubt")]
     Reopen {
         /// The payment's id
         #[arg(value_parser = parse_id)]
@@ -183,14 +179,14 @@ impl Refund {
         let amount = parse_amount(remote, self.payment_id, &self.amount).await?;
         let id = self.id.unwrap_or_else(ids::fresh);
         screen.note(&format!("refund: {id}"));
-        let message = message!(pb::RefundPartRequest {
+        let message = pb::RefundPartRequest {
             refund_id: id.to_string(),
             payment_id: self.payment_id.to_string(),
             amount_minor: amount.minor,
             currency: amount.currency.to_string(),
             actor: self.action.actor,
             reason: self.action.reason,
-        });
+        };
         let began = Instant::now();
         let refund = loop {
             let answer = call!(remote, payment_service.refund_part, message.clone()).await;
@@ -222,7 +218,7 @@ fn parse_id(text: &str) -> Result<Uuid, String> {
 /// Names the payment of the order that has this id, if order-service answers and has one.
 async fn hint_for_order(global: &Global, id: Uuid) -> Option<String> {
     let remote = Remote::order(global).ok()?;
-    let order = WholeOrderView::fetch(&remote, id.to_string());
+    let order = OrderView::fetch(&remote, id.to_string());
     let order = tokio::time::timeout(HINT_TIMEOUT, order).await.ok()?.ok()?;
     Some(format!(
         "that is the id of an order, whose payment has the id {}",
@@ -231,9 +227,9 @@ async fn hint_for_order(global: &Global, id: Uuid) -> Option<String> {
 }
 
 async fn get(remote: &Remote, payment_id: Uuid) -> Result<PaymentDetails, Failure> {
-    let message = message!(pb::GetPaymentRequest {
+    let message = pb::GetPaymentRequest {
         payment_id: payment_id.to_string(),
-    });
+    };
     Ok(call!(remote, payment_service.get_payment, message)
         .await?
         .into())
@@ -267,18 +263,18 @@ async fn show(remote: &Remote, screen: &Screen, payment_id: Uuid) -> Result<(), 
 }
 
 async fn processor_details(remote: &Remote, payment_id: Uuid) -> Result<ProcessorView, Failure> {
-    let message = message!(pb::GetProcessorDetailsRequest {
+    let message = pb::GetProcessorDetailsRequest {
         payment_id: payment_id.to_string(),
-    });
+    };
     let details = call!(remote, payment_admin_service.get_processor_details, message);
     Ok(details.await?.into())
 }
 
 /// Waits for the check, and shows the payment after it.
 async fn check(remote: &Remote, screen: &Screen, payment_id: Uuid) -> Result<(), Failure> {
-    let message = message!(pb::CheckPaymentRequest {
+    let message = pb::CheckPaymentRequest {
         payment_id: payment_id.to_string(),
-    });
+    };
     let answer = call!(remote, payment_admin_service.check_payment, message).await?;
     if !answer.is_queued {
         screen.message("nothing was captured, so there are no refunds or disputes to check");
@@ -336,10 +332,10 @@ async fn list(
 
 async fn failed_refunds(remote: &Remote, screen: &Screen, limit: Limit) -> Result<(), Failure> {
     let failed = pages::collect::<_, FailedRefundView>(limit, async |page_size, page_token| {
-        let message = message!(pb::ListFailedRefundsRequest {
+        let message = pb::ListFailedRefundsRequest {
             page_size,
             page_token,
-        });
+        };
         let page = call!(remote, payment_service.list_failed_refunds, message).await?;
         Ok((page.payments, page.next_page_token))
     })
@@ -355,13 +351,13 @@ async fn repaid(
     OperatorAction { reason, actor }: OperatorAction,
 ) -> Result<PaymentView, Failure> {
     let amount = parse_amount(remote, payment_id, amount).await?;
-    let message = message!(pb::RecordRepaymentRequest {
+    let message = pb::RecordRepaymentRequest {
         payment_id: payment_id.to_string(),
         amount_minor: amount.minor,
         currency: amount.currency.to_string(),
         actor,
         reason,
-    });
+    };
     let answer = call!(remote, payment_service.record_repayment, message).await?;
     Ok(answer.payment.unwrap_or_default().into())
 }
@@ -372,11 +368,11 @@ pub(super) async fn reopen(
     payment_id: Uuid,
     OperatorAction { reason, actor }: OperatorAction,
 ) -> Result<PaymentView, Failure> {
-    let message = message!(pb::DoubtPaymentRequest {
+    let message = pb::DoubtPaymentRequest {
         payment_id: payment_id.to_string(),
         actor,
         reason,
-    });
+    };
     let answer = call!(remote, payment_service.doubt_payment, message).await?;
     Ok(answer.payment.unwrap_or_default().into())
 }

@@ -10,10 +10,7 @@ use tercet_client::{
     settings::Global,
     view::{CatalogueView, ProductView},
 };
-use tercet_contracts::{
-    current::{catalogue::v1 as pb, order::v1::ListProductsRequest},
-    message,
-};
+use tercet_contracts::{catalogue::v1 as pb, order::v1::ListProductsRequest};
 
 use super::{
     pages::{self, Limit},
@@ -224,10 +221,10 @@ async fn with_suggestion(remote: &Remote, sku: &str, mut failure: Failure) -> Fa
 
 async fn list(remote: &Remote, screen: &Screen, limit: Limit) -> Result<(), Failure> {
     let products = pages::collect::<_, ProductView>(limit, async |page_size, page_token| {
-        let message = message!(ListProductsRequest {
+        let message = ListProductsRequest {
             page_size,
             page_token,
-        });
+        };
         let page = call!(remote, order_service.list_products, message).await?;
         Ok((page.products, page.next_page_token))
     })

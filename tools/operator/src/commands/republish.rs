@@ -12,7 +12,7 @@ use tercet_client::{
     service::Service,
     settings::parse_time,
 };
-use tercet_contracts::current::events::v1::EventDiscarded;
+use tercet_contracts::events::v1::EventDiscarded;
 use tercet_inspect::{connect, endpoints::Databases, health::bounded, schema};
 use tercet_outbox::{
     debezium::{self, Status},
@@ -36,7 +36,7 @@ or Debezium, publish each batch. An interrupted run can be repeated. More: terce
 Examples:
   tercet outbox republish --dry-run
   tercet outbox republish --service payment --since 2026-03-01T09:00:00Z --yes")]
-pub struct Republish {
+pub(crate) struct Republish {
     /// Only this service's events; may be repeated
     #[arg(long = "service", value_name = "SERVICE", value_parser = tercet_client::settings::parse_service)]
     #[arg(conflicts_with = "database_url")]

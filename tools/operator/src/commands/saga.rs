@@ -10,7 +10,7 @@ use tercet_client::{
     settings::Global,
     view::{SagaView, StuckGroupView, WholeSagaView},
 };
-use tercet_contracts::current::saga::v1 as pb;
+use tercet_contracts::saga::v1 as pb;
 
 use crate::commands::{
     intervene::{Close, Intervention, fetch},
@@ -35,7 +35,7 @@ pub enum Saga {
     /// Send its outstanding command again now; runs a step that refused after the pivot again
     Retry(Intervention),
     /// Undo what was done; refused once the saga has reached its pivot
-    #[command(name = "compensate", alias = "turn-back")]
+    #[command(name = "compensate")]
     TurnBack(Intervention),
     /// Leave out a STUCK undo or step after the pivot, and continue with the next; only for your own sagas
     Skip(Intervention),

@@ -12,7 +12,7 @@ use tercet_client::{
     settings::{Global, user_name},
     view::StockView,
 };
-use tercet_contracts::current::inventory::v1 as pb;
+use tercet_contracts::inventory::v1 as pb;
 use uuid::Uuid;
 
 use crate::{

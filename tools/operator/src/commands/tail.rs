@@ -13,7 +13,7 @@ use tercet_client::{
     settings::Global,
     view::{clock, timestamp},
 };
-use tercet_contracts::{current::order::v1 as pb, message, wkt::Timestamp};
+use tercet_contracts::{order::v1 as pb, wkt::Timestamp};
 use tokio::{signal::ctrl_c, time::sleep};
 
 const POLL_EVERY: Duration = Duration::from_millis(300);
@@ -82,10 +82,10 @@ impl Tail {
         remote: &Remote,
         cursor_time: Option<Timestamp>,
     ) -> Result<pb::ListActivityResponse, Failure> {
-        let message = message!(pb::ListActivityRequest {
+        let message = pb::ListActivityRequest {
             cursor_time,
             order_id: self.order.clone().unwrap_or_default(),
-        });
+        };
         call!(remote, order_history_service.list_activity, message).await
     }
 }

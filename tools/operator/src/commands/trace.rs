@@ -11,7 +11,7 @@ use tercet_client::{
     screen::Screen,
     settings::Global,
 };
-use tercet_contracts::{current::saga::v1 as pb, message};
+use tercet_contracts::saga::v1 as pb;
 use tercet_inspect::{
     endpoints::{Endpoints, http_address},
     health,
@@ -113,9 +113,9 @@ impl Trace {
 
 /// By the saga's id or its order's; nothing if it is neither.
 async fn saga(remote: &Remote, id: Uuid) -> Result<Option<pb::Saga>, Failure> {
-    let message = message!(pb::GetSagaRequest {
+    let message = pb::GetSagaRequest {
         saga_id: id.to_string(),
-    });
+    };
     match remote
         .saga_admin_service()
         .get_saga(remote.request(message))

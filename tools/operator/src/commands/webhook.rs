@@ -5,7 +5,7 @@ use tercet_client::{
     call, failure::Failure, references, remote::Remote, screen::Screen, settings::Global,
     view::DeliveryView,
 };
-use tercet_contracts::{current::order::v1 as pb, message};
+use tercet_contracts::order::v1 as pb;
 
 use super::{
     pages::{self, Limit},
@@ -13,12 +13,10 @@ use super::{
 };
 
 #[derive(Debug, Subcommand)]
-#[non_exhaustive]
 pub enum Webhook {
     /// List the deliveries that have failed, the oldest first
     List(Limit),
     /// Send an endpoint's failed deliveries now, and retry them for three more days; enables it after a 410
-    #[non_exhaustive]
     Resend {
         /// Its name in the list; with --from, the endpoint that gets the deliveries
         endpoint: String,
@@ -32,7 +30,6 @@ pub enum Webhook {
         from: Option<String>,
     },
     /// Delete for good an endpoint's deliveries whose retries have ended; of a removed endpoint all, and queue no more
-    #[non_exhaustive]
     Discard {
         /// Its name in the list
         endpoint: String,
@@ -48,10 +45,10 @@ impl Webhook {
             Self::List(limit) => {
                 let failed =
                     pages::collect::<_, DeliveryView>(limit, async |page_size, page_token| {
-                        let request = message!(pb::ListFailedDeliveriesRequest {
+                        let request = pb::ListFailedDeliveriesRequest {
                             page_size,
-                            page_token
-                        });
+                            page_token,
+                        };
                         let page = call!(remote, webhooks.list_failed_deliveries, request).await?;
                         Ok((page.deliveries, page.next_page_token))
                     });
@@ -67,13 +64,13 @@ impl Webhook {
                     Some(id) => references::order_id(&remote, &id).await?,
                     None => String::new(),
                 };
-                let request = message!(pb::ResendDeliveriesRequest {
+                let request = pb::ResendDeliveriesRequest {
                     endpoint,
                     order_id,
                     from_endpoint: from.unwrap_or_default(),
                     actor: action.actor,
-                    reason: action.reason
-                });
+                    reason: action.reason,
+                };
                 let count = call!(remote, webhooks.resend_deliveries, request)
                     .await?
                     .count;
@@ -82,11 +79,11 @@ impl Webhook {
                 });
             }
             Self::Discard { endpoint, action } => {
-                let request = message!(pb::DiscardDeliveriesRequest {
+                let request = pb::DiscardDeliveriesRequest {
                     endpoint,
                     actor: action.actor,
-                    reason: action.reason
-                });
+                    reason: action.reason,
+                };
                 let answer = call!(remote, webhooks.discard_deliveries, request).await?;
                 let count = answer.count;
                 screen.one(&serde_json::json!({ "count": count }), |_, _| {

@@ -6,7 +6,7 @@ use tercet_client::{
     stuck,
     view::{WholeSagaView, clock, one_line},
 };
-use tercet_contracts::current::saga::v1::saga::Status;
+use tercet_contracts::saga::v1::saga::Status;
 use tercet_inspect::why::{Evidence, draw_body};
 
 /// The answer, with the same field names as a [`Diagnosis`](tercet_inspect::why::Diagnosis) where they mean the same.

@@ -26,7 +26,6 @@ use crate::{
 
 /// For what a report does not decide itself.
 #[derive(Debug, Default, Args)]
-#[non_exhaustive]
 pub struct Options {
     /// The account's time zone, such as Europe/Berlin: for the column `created`, and for --from and --until
     #[arg(long, value_name = "NAME")]

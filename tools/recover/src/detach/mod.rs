@@ -49,7 +49,6 @@ run can be repeated or undone. Exit code 4 if a database is no copy, or is in us
 Examples:
   tercet detach --topic-prefix staging --yes
   tercet detach --undo")]
-#[non_exhaustive]
 pub struct Detach {
     /// The first part of the copy's own topics, which no other installation has used
     #[arg(long, value_name = "PREFIX", env = "TOPIC_PREFIX")]

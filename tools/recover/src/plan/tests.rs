@@ -71,8 +71,10 @@ fn told<T>(value: T, version: i64) -> Told<T> {
 
 /// A backup has the order at its first step.
 fn pause(facts: &mut Facts) {
-    let mut saga = LiveSaga::default();
-    saga.id = SAGA;
+    let saga = LiveSaga {
+        id: SAGA,
+        ..LiveSaga::default()
+    };
     let order = order(facts);
     (order.state, order.saga_status) = ("PENDING".into(), "RUNNING".into());
     (order.saga_step, order.version) = (RESERVE_STOCK.into(), 1);
@@ -80,10 +82,11 @@ fn pause(facts: &mut Facts) {
 }
 
 fn a_return(amount_minor: i64) -> Return {
-    let mut taken = Return::default();
-    taken.id = Uuid::new_v5(&SAGA, b"return");
-    taken.amount_minor = amount_minor;
-    taken
+    Return {
+        id: Uuid::new_v5(&SAGA, b"return"),
+        amount_minor,
+        ..Return::default()
+    }
 }
 
 fn order(facts: &mut Facts) -> &mut Order {

@@ -1,7 +1,7 @@
 //! Reads an order's event as the change of its claim, a parcel or a return.
 
 use prost::Name as _;
-use tercet_contracts::{current::events::v1 as pb, message};
+use tercet_contracts::events::v1 as pb;
 use tercet_order_model::domain::{Change, Link, Return, Shipment, ShipmentState, Units};
 
 /// `name` is the type without its package. `None` for any other event.
@@ -14,20 +14,20 @@ pub(super) fn change(name: &str, payload: &[u8]) -> Option<Change> {
         let it = serde_json::from_slice::<pb::OrderShipped>(payload)
             .ok()?
             .shipment?;
-        Some(Change::Shipment(message!(Shipment {
+        Some(Change::Shipment(Shipment {
             number: it.number,
             tracking_number: it.tracking_number,
             lines: units(it.lines),
             is_extra: it.extra,
             replaces_tracking_number: it.replaces_tracking_number,
-            state
-        })))
+            state,
+        }))
     };
     let taken = |is_completed: bool| {
         let it = serde_json::from_slice::<pb::OrderReturned>(payload)
             .ok()?
             .order_return?;
-        Some(Change::Return(message!(Return {
+        Some(Change::Return(Return {
             id: it.return_id.parse().ok()?,
             key: it.key,
             lines: units(it.lines),
@@ -40,8 +40,9 @@ pub(super) fn change(name: &str, payload: &[u8]) -> Option<Change> {
             only_unshipped: it.unshipped,
             link: it.link.and_then(link),
             refunded_minor: is_completed.then_some(it.refunded_minor),
-            refusal: Some(it.reason).filter(|it| !it.is_empty())
-        })))
+            refusal: Some(it.reason).filter(|it| !it.is_empty()),
+            ..Default::default()
+        }))
     };
     match name {
         pb::OrderClaimed::NAME => {

@@ -13,7 +13,8 @@ use tercet_client::{
 use tercet_command_guard::KeptOutcome;
 use tercet_contracts::{
     command::{COMMAND_ID_HEADER, FINAL, OUTCOME_HEADER, SAGA_ID_HEADER, command_id},
-    current::{events::v1 as pb, saga::v1::Direction},
+    events::v1 as pb,
+    saga::v1::Direction,
 };
 use tercet_inspect::audit::{Record, TopicSource, Topics};
 use tercet_order_model::{

@@ -4,7 +4,8 @@ use std::process::{Command, Output};
 
 use clap::CommandFactory as _;
 use serde_json::Value;
-use tercet_cli::{commands, settings::Arguments};
+use tercet_cli::commands;
+use tercet_client::settings::Arguments;
 
 const TERCET: &str = env!("CARGO_BIN_EXE_tercet");
 

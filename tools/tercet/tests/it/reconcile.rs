@@ -4,7 +4,7 @@ use std::{fs, process::Command};
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use tercet_payment::startup::MIGRATIONS;
+use tercet_payment::MIGRATIONS;
 use tercet_testbed::postgres::TestDatabase;
 
 const HEADER: &str = "Balance transaction ID;Created (UTC);Currency;Gross;Reporting category;\

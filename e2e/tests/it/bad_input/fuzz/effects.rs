@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use prost::bytes::Bytes;
 use tercet_contracts::{
-    current::order::v1::{OrderLine, PlaceOrderRequest, PlaceOrderResponse},
     inventory::v1::{AdjustStockRequest, ReserveStockRequest, ReserveStockResponse},
+    order::v1::{OrderLine, PlaceOrderRequest, PlaceOrderResponse},
     payment::v1::{ChargePaymentRequest, ChargePaymentResponse, RefundPartRequest},
     saga::v1::{CommandAck, command_ack::State},
 };

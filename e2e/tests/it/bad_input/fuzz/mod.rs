@@ -262,7 +262,7 @@ async fn refund_part(fixture: &Fixture) {
     let payment_service = fixture.stack.remote(Part::Payment).unwrap();
     for undo in undos(fixture).await {
         let undone = payment_service
-            .payments()
+            .payment_service()
             .refund_payment(payment_service.request(undo))
             .await;
         undone.unwrap();

@@ -5,12 +5,9 @@
 
 use prost::Message;
 use tercet_contracts::{
-    current::{
-        inventory::v1::{RestockLinesRequest, ReturnStockRequest, StockLine},
-        payment::v1::RefundReturnRequest,
-        saga::v1::Direction::Forward,
-    },
-    message,
+    inventory::v1::{RestockLinesRequest, ReturnStockRequest, StockLine},
+    payment::v1::RefundReturnRequest,
+    saga::v1::Direction::Forward,
 };
 use tercet_testbed::eventually;
 use uuid::Uuid;
@@ -50,13 +47,13 @@ pub(super) async fn sell_and_take_back(
     // The second time, the sum of the shares exceeds an i64.
     let mut asked = 0_i64;
     for amount_minor in [1, i64::MAX] {
-        let valid = message!(RefundReturnRequest {
+        let valid = RefundReturnRequest {
             context: Some(context(Uuid::now_v7(), "refund-return", Forward)),
             payment_id: order.payment_id.clone(),
             order_id: order.order_id.clone(),
             amount_minor,
             currency: order.currency.clone(),
-        });
+        };
         for refund in sale.send_all(REFUND, valid).await {
             asked = asked.saturating_add(refund.amount_minor);
         }

@@ -1,11 +1,11 @@
 //! Operators' bulk jobs, and their decisions about quarantined events.
 
+use tercet_client::call;
 use tercet_contracts::{
     admin::v1::{DiscardEventRequest, RequeueEventRequest},
     bulk::v1::{self as bulk, bulk_job::Action},
     saga::v1::SagaFilter,
 };
-use tercet_operator::call;
 use tercet_testbed::eventually;
 use uuid::Uuid;
 

@@ -5,7 +5,7 @@ use std::{
     sync::Arc,
 };
 
-use tercet_contracts::{current::order::v1::ResendDeliveriesRequest, message, order::v1::Order};
+use tercet_contracts::order::v1::{Order, ResendDeliveriesRequest};
 use tercet_harness::stack::Part;
 use tercet_testbed::eventually;
 use tokio::sync::Mutex;
@@ -87,11 +87,12 @@ pub(super) async fn webhook(system: &System, card: &'static str) -> Vec<String> 
     shop.behave(|_| Some(500));
     system.claim(&order).await.unwrap();
     deliveries_are("SELECT count(error) = 1 FROM webhook_deliveries").await;
-    let resend = message!(ResendDeliveriesRequest {
+    let resend = ResendDeliveriesRequest {
         endpoint: "shop".into(),
         actor: "e2e".into(),
-        reason: "mended".into()
-    });
+        reason: "mended".into(),
+        ..Default::default()
+    };
     answer(async || {
         to.webhooks()
             .resend_deliveries(to.request(resend.clone()))

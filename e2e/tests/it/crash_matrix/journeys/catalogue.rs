@@ -1,10 +1,10 @@
 //! An import, as `tercet product import` sends it.
 
+use tercet_client::call;
 use tercet_contracts::{
     catalogue::v1::{ImportProductsRequest, Product},
     inventory::v1::{CountStockRequest, StockCount},
 };
-use tercet_operator::call;
 use tercet_testbed::eventually;
 use uuid::Uuid;
 

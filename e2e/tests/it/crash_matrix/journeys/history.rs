@@ -14,7 +14,7 @@ pub(super) async fn rebuild(system: &System) -> Vec<String> {
             reason: "a crash".to_owned(),
         };
         service
-            .history()
+            .order_history_service()
             .rebuild_order_history(service.request(message))
             .await
             .ok()

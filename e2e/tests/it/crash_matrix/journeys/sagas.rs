@@ -72,7 +72,11 @@ pub(super) async fn intervention(system: &System) -> Vec<String> {
                 expected_version: version.fetch_one(&system.pools.order).await.ok()?,
             }),
         });
-        order_service.sagas().retry_saga(request).await.ok()
+        order_service
+            .saga_admin_service()
+            .retry_saga(request)
+            .await
+            .ok()
     })
     .await;
     released(system, &order).await

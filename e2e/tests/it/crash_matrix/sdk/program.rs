@@ -6,8 +6,9 @@ use std::{future::pending, time::Duration};
 use serde::{Deserialize, Serialize};
 use sqlx::PgConnection;
 use tercet_sdk::{
-    Action, Call, Command, Config, Failure, Otherwise, Outcome, Outside, OutsideCall, Reply,
-    Result, Running, Saga, Service, Sql, Step, Uuid, Wait, json,
+    Action, Call, Config, Failure, Otherwise, Outcome, Outside, OutsideCall, Result, Running, Saga,
+    Service, Step, Uuid, Wait, json,
+    untyped::{Command, Reply, Sql},
 };
 use tercet_testbed::eventually;
 

@@ -1,6 +1,6 @@
 //! The steps of the warehouse, the carrier and the staff who take returns.
 
-use tercet_contracts::{current::order::v1 as pb, order::v1::Order};
+use tercet_contracts::order::v1::{self as pb, Order};
 use uuid::Uuid;
 
 use super::{
@@ -12,7 +12,7 @@ use super::{
 use crate::fixture::Fixture;
 
 impl Play {
-    pub(super) async fn claim(&self, order: &Order) -> Result<pb::Order, String> {
+    pub(super) async fn claim(&self, order: &Order) -> Result<Order, String> {
         let claim = async || self.call(Op::Claim, Target::of(order)).await;
         let mut claimed: Result<pb::ClaimOrderResponse, String> = claim().await;
         // A parcel without a credential has implied a claim without a name, which nobody can repeat.

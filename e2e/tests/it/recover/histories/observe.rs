@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use tercet_contracts::{current::order::v1 as pb, message, order::v1::Order};
+use tercet_contracts::order::v1::{self as pb, Order};
 use tercet_testbed::eventually;
 
 use super::{
@@ -74,14 +74,15 @@ pub(super) async fn audit(fixture: &Fixture) -> Vec<String> {
 async fn listed(fixture: &Fixture) -> BTreeMap<String, [i64; 2]> {
     let (to, mut listed) = (fixture.api.order_service(), BTreeMap::new());
     for claimed in [false, true] {
-        let mut message = message!(pb::ListWaitingOrdersRequest {
+        let mut message = pb::ListWaitingOrdersRequest {
             claimed,
             include_old: true,
-            page_size: 200
-        });
+            page_size: 200,
+            ..Default::default()
+        };
         loop {
             let call = async || {
-                to.current_orders()
+                to.order_service()
                     .list_waiting_orders(to.request(message.clone()))
                     .await
             };

@@ -3,11 +3,7 @@
 
 use std::rc::Rc;
 
-use tercet_contracts::{
-    current::order::v1 as pb,
-    message,
-    order::v1::{Order, PlaceOrderResponse},
-};
+use tercet_contracts::order::v1::{self as pb, Order, PlaceOrderResponse};
 use tercet_order_model::Service;
 
 use super::{
@@ -204,17 +200,18 @@ impl Play {
     }
 
     /// `None` if the order is lost.
-    pub(super) async fn read_order(&self, fixture: &Fixture) -> Option<pb::Order> {
+    pub(super) async fn read_order(&self, fixture: &Fixture) -> Option<Order> {
         Self::read(fixture, &self.order).await
     }
 
-    pub(super) async fn read(fixture: &Fixture, order: &Order) -> Option<pb::Order> {
+    pub(super) async fn read(fixture: &Fixture, order: &Order) -> Option<Order> {
         let to = fixture.api.order_service();
-        let message = message!(pb::GetOrderRequest {
-            order_id: order.order_id.clone()
-        });
+        let message = pb::GetOrderRequest {
+            order_id: order.order_id.clone(),
+            ..Default::default()
+        };
         match ask(async || {
-            to.current_orders()
+            to.order_service()
                 .get_order(to.request(message.clone()))
                 .await
         })

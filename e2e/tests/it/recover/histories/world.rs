@@ -1,9 +1,6 @@
 //! The model of one history: what the clients were told, which goods have moved, and what was paid by hand.
 
-use tercet_contracts::{
-    current::order::v1::{self as pb, order_return::State},
-    order::v1::Order,
-};
+use tercet_contracts::order::v1::{Order, order_return::State};
 use uuid::Uuid;
 
 use super::history::{Basket, Decision, Operation as Op, Phase};
@@ -149,7 +146,7 @@ impl Return {
         }
     }
 
-    pub(super) fn is_refused(&self, order: &pb::Order) -> bool {
+    pub(super) fn is_refused(&self, order: &Order) -> bool {
         let mut shown = order.returns.iter();
         shown.any(|it| Some(&it.return_id) == self.id.as_ref() && it.state() == State::Refused)
     }
@@ -197,7 +194,7 @@ impl World {
     }
 
     /// The units that the customer of a confirmed order still waits for. A drop that was refused changes nothing.
-    pub(super) fn open(&self, order: &pb::Order) -> [i64; 2] {
+    pub(super) fn open(&self, order: &Order) -> [i64; 2] {
         [0, 1].map(|line| {
             let dropped =
                 self.units_of_returns(line, |it| it.kind == Kind::Dropped && !it.is_refused(order));
@@ -211,7 +208,7 @@ impl World {
     }
 
     /// What the shop keeps of a confirmed order beside its goods: the fees of returns, and the shipping costs.
-    pub(super) fn fees_minor(&self, order: &pb::Order) -> i64 {
+    pub(super) fn fees_minor(&self, order: &Order) -> i64 {
         let returns = || self.returns.iter().filter(|it| !it.is_refused(order));
         let shipping =
             i64::from(!returns().any(|it| it.refunds_shipping)) * self.basket.shipping_minor;

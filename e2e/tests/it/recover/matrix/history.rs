@@ -293,7 +293,7 @@ impl Play {
                     };
                     drop(
                         answer(async || {
-                            to.orders()
+                            to.order_service()
                                 .cancel_order(with_operator(request(), "e2e", "again"))
                                 .await
                         })
@@ -375,7 +375,7 @@ impl Play {
         });
         fixture
             .payment_service
-            .payments()
+            .payment_service()
             .refund_part(request)
             .await
             .map(drop)
@@ -389,7 +389,7 @@ impl Play {
         });
         fixture
             .payment_service
-            .payments()
+            .payment_service()
             .doubt_payment(request)
             .await
             .map(drop)

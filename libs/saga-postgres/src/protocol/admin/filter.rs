@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use tercet_grpc_status::FieldViolations;
-use tercet_protocol::current::v1::{self as pb, saga};
+use tercet_protocol::v1::{self as pb, saga};
 
 use crate::admin::Selection;
 

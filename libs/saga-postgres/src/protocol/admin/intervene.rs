@@ -1,7 +1,7 @@
 //! An operator's wish to change a saga, who fulfils it, and why it may be refused.
 
 use tercet_grpc_status::{Code, FieldViolations, Problem, Reason};
-use tercet_protocol::{ACCEPT_RESTORED, ERRORS, current::v1 as pb, request::complete};
+use tercet_protocol::{ACCEPT_RESTORED, ERRORS, request::complete, v1 as pb};
 use tercet_saga::{EndState, Failure};
 use tercet_service_kit::{
     access,

@@ -1,6 +1,5 @@
 //! This module implements `SagaAdminService`, which `tercet saga` and the console call, for any saga.
 
-mod compat;
 mod filter;
 mod intervene;
 mod redact;

@@ -4,9 +4,8 @@ use sqlx::{PgPool, Postgres, pool::PoolConnection};
 use tercet_grpc_status::FieldViolations;
 use tercet_protocol::{
     ERRORS,
-    current::v1::{self as pb, saga, saga_admin_service_server::SagaAdminService},
-    message,
     request::complete,
+    v1::{self as pb, saga, saga_admin_service_server::SagaAdminService},
 };
 use tercet_saga::EndState;
 use tercet_service_kit::{
@@ -173,10 +172,10 @@ impl<I: Intervene> SagaAdminService for SagaAdmin<I> {
         selection.step = text("step", step);
         let page = complete(page, violations)?;
         let (sagas, next_page_token) = self.search(selection, Sort::NewestFirst, page).await?;
-        Ok(Response::new(message!(pb::ListSagasResponse {
+        Ok(Response::new(pb::ListSagasResponse {
             sagas,
-            next_page_token
-        })))
+            next_page_token,
+        }))
     }
 
     async fn search_sagas(
@@ -213,10 +212,10 @@ impl<I: Intervene> SagaAdminService for SagaAdmin<I> {
         );
         let page = complete(page, violations)?;
         let (sagas, next_page_token) = self.search(selection, sort, page).await?;
-        Ok(Response::new(message!(pb::SearchSagasResponse {
+        Ok(Response::new(pb::SearchSagasResponse {
             sagas,
-            next_page_token
-        })))
+            next_page_token,
+        }))
     }
 
     async fn list_stuck_groups(
@@ -225,9 +224,7 @@ impl<I: Intervene> SagaAdminService for SagaAdmin<I> {
     ) -> Result<Response<pb::ListStuckGroupsResponse>, Status> {
         let groups = self.read(async |mut conn| admin::stuck_groups(&mut conn, ALL).await);
         let groups = groups.await?.into_iter().map(group).collect();
-        Ok(Response::new(message!(pb::ListStuckGroupsResponse {
-            groups
-        })))
+        Ok(Response::new(pb::ListStuckGroupsResponse { groups }))
     }
 
     async fn list_live_versions(
@@ -236,9 +233,7 @@ impl<I: Intervene> SagaAdminService for SagaAdmin<I> {
     ) -> Result<Response<pb::ListLiveVersionsResponse>, Status> {
         let versions = self.read(async |mut conn| admin::live_versions(&mut conn).await);
         let versions = versions.await?.into_iter().map(live_version).collect();
-        Ok(Response::new(message!(pb::ListLiveVersionsResponse {
-            versions
-        })))
+        Ok(Response::new(pb::ListLiveVersionsResponse { versions }))
     }
 
     async fn get_saga(
@@ -254,7 +249,7 @@ impl<I: Intervene> SagaAdminService for SagaAdmin<I> {
             let log = admin::timeline(&mut conn, &saga).await?;
             let interventions = admin::interventions(&mut conn, saga_id, ALL).await?;
             let details = admin::details(&mut conn, saga_id).await?;
-            let mut response = message!(pb::GetSagaResponse {
+            let mut response = pb::GetSagaResponse {
                 saga: Some(view(saga)),
                 log: log.into_iter().map(log_entry).collect(),
                 interventions: interventions.into_iter().map(intervention).collect(),
@@ -265,7 +260,8 @@ impl<I: Intervene> SagaAdminService for SagaAdmin<I> {
                     .unwrap_or_default(),
                 stuck_cause: details.stuck_cause.unwrap_or_default(),
                 outline,
-            });
+                ..Default::default()
+            };
             if shows_data {
                 let results = details.results.into_iter();
                 response.results_json = results
@@ -290,7 +286,7 @@ impl<I: Intervene> SagaAdminService for SagaAdmin<I> {
             Ok(Operation::Retry),
         );
         let saga = self.change(wish.await?).await?;
-        Ok(Response::new(message!(pb::RetrySagaResponse { saga })))
+        Ok(Response::new(pb::RetrySagaResponse { saga }))
     }
 
     async fn turn_back_saga(
@@ -305,7 +301,7 @@ impl<I: Intervene> SagaAdminService for SagaAdmin<I> {
             Ok(Operation::Compensate),
         );
         let saga = self.change(wish.await?).await?;
-        Ok(Response::new(message!(pb::TurnBackSagaResponse { saga })))
+        Ok(Response::new(pb::TurnBackSagaResponse { saga }))
     }
 
     async fn skip_step(
@@ -320,7 +316,7 @@ impl<I: Intervene> SagaAdminService for SagaAdmin<I> {
             Ok(Operation::Skip),
         );
         let saga = self.change(wish.await?).await?;
-        Ok(Response::new(message!(pb::SkipStepResponse { saga })))
+        Ok(Response::new(pb::SkipStepResponse { saga }))
     }
 
     async fn close_saga(
@@ -340,9 +336,6 @@ impl<I: Intervene> SagaAdminService for SagaAdmin<I> {
             _ => outline.not_run_if_undone,
         };
         let saga = self.change(wish).await?;
-        Ok(Response::new(message!(pb::CloseSagaResponse {
-            saga,
-            not_run
-        })))
+        Ok(Response::new(pb::CloseSagaResponse { saga, not_run }))
     }
 }

@@ -1,9 +1,6 @@
 //! Stored sagas → Protobuf.
 
-use tercet_protocol::{
-    current::v1::{self as pb, saga, saga_step},
-    message,
-};
+use tercet_protocol::v1::{self as pb, saga, saga_step};
 use tercet_saga::Class;
 
 use crate::{
@@ -15,7 +12,7 @@ use crate::{
 pub(super) fn view(saga: SagaView) -> pb::Saga {
     let status = saga::Status::from_str_name(&format!("STATUS_{}", saga.status));
     let trace_id = saga.traceparent.as_deref().and_then(trace_id);
-    message!(pb::Saga {
+    pb::Saga {
         saga_id: saga.saga_id.to_string(),
         kind: saga.kind,
         definition_version: saga.definition_version,
@@ -35,21 +32,21 @@ pub(super) fn view(saga: SagaView) -> pb::Saga {
         trace_id: trace_id.unwrap_or_default().to_owned(),
         waiting_reason: saga.waiting_reason.unwrap_or_default(),
         subject_id: saga.subject_id.to_string(),
-    })
+    }
 }
 
 pub(super) fn live_version(version: LiveVersion) -> pb::LiveVersion {
-    message!(pb::LiveVersion {
+    pb::LiveVersion {
         kind: version.kind,
         definition_version: version.definition_version,
         live_count: version.live_count,
         stuck_count: version.stuck_count,
         oldest_time: Some(version.oldest.into()),
-    })
+    }
 }
 
 pub(super) fn outline(outline: Outline) -> pb::SagaOutline {
-    message!(pb::SagaOutline {
+    pb::SagaOutline {
         steps: outline.steps.iter().map(step).collect(),
         can_compensate: outline.can_compensate,
         can_skip: outline.can_skip,
@@ -63,7 +60,7 @@ pub(super) fn outline(outline: Outline) -> pb::SagaOutline {
             .into_iter()
             .map(Into::into)
             .collect(),
-    })
+    }
 }
 
 fn step(step: &StepOutline) -> pb::SagaStep {
@@ -72,13 +69,13 @@ fn step(step: &StepOutline) -> pb::SagaStep {
         Class::Pivot => saga_step::Class::Pivot,
         Class::Retriable => saga_step::Class::Retriable,
     };
-    message!(pb::SagaStep {
+    pb::SagaStep {
         name: step.name.to_owned(),
         class: class.into(),
         local: step.is_local,
         has_undo: step.has_undo,
         participant: step.participant.unwrap_or_default().to_owned(),
-    })
+    }
 }
 
 pub(super) fn group(group: StuckGroup) -> pb::StuckGroup {

@@ -1,10 +1,7 @@
 //! Decisions for a step that its saga has left without an outcome or an undo.
 
-use tercet_protocol::{
-    current::v1::{
-        self as pb, close_saga_request::End, saga_admin_service_client::SagaAdminServiceClient,
-    },
-    message,
+use tercet_protocol::v1::{
+    self as pb, close_saga_request::End, saga_admin_service_client::SagaAdminServiceClient,
 };
 use tercet_service_kit::client::{channel, request};
 use tercet_testbed::eventually;
@@ -42,10 +39,15 @@ async fn give_up(loans: &Running, id: Uuid, end: Option<End>) {
             expected_version: saga.version,
         });
         let Some(end) = end.map(i32::from) else {
-            let skip = message!(pb::SkipStepRequest { saga_id, wish });
+            let skip = pb::SkipStepRequest { saga_id, wish };
             return admin.skip_step(request(skip, TIMEOUT)).await.ok().map(drop);
         };
-        let close = message!(pb::CloseSagaRequest { saga_id, wish, end });
+        let close = pb::CloseSagaRequest {
+            saga_id,
+            wish,
+            end,
+            ..Default::default()
+        };
         admin
             .close_saga(request(close, TIMEOUT))
             .await

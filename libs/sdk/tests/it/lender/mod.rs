@@ -19,9 +19,10 @@ use std::{
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 use tercet_sdk::{
-    Action, Call, Command, Config, Decided, ErrorKind, Failure, Local, Outcome, Outside,
-    OutsideCall, Reply, Result, Running, Saga, Selection, Service, Status, Step, Undo, Uuid, sqlx,
+    Action, Call, Config, Decided, ErrorKind, Failure, Local, Outcome, Outside, OutsideCall,
+    Result, Running, Saga, Selection, Service, Status, Step, Uuid, sqlx,
     testing::{Aftermath, Faults},
+    untyped::{Command, Reply, Undo},
 };
 use tercet_testbed::{
     kafka,

@@ -79,8 +79,8 @@ impl Saga for Burst {
         ]
     }
 
-    fn budget_before_pivot() -> Duration {
-        Duration::from_secs(9)
+    fn budget_before_pivot() -> Option<Duration> {
+        Some(Duration::from_secs(9))
     }
 }
 
@@ -154,8 +154,8 @@ impl Saga for Patient {
         ]
     }
 
-    fn budget_before_pivot() -> Duration {
-        Duration::from_hours(1)
+    fn budget_before_pivot() -> Option<Duration> {
+        Some(Duration::from_hours(1))
     }
 }
 

@@ -5,10 +5,7 @@ use std::{
     time::Instant,
 };
 
-use tercet_protocol::{
-    current::v1::{self as pb, wait_service_client::WaitServiceClient},
-    message,
-};
+use tercet_protocol::v1::{self as pb, wait_service_client::WaitServiceClient};
 use tercet_service_kit::client::{channel, request};
 use tercet_testbed::{eventually, local::free_port};
 use tonic::Code;
@@ -54,13 +51,13 @@ async fn invalid_ids_are_refused() {
         (&id, "si\0gn", invalid),
     ] {
         let command_ids = vec![format!("{saga_id}:{step}:fwd")];
-        let ask = message!(pb::GetEndedWaitsRequest { command_ids });
+        let ask = pb::GetEndedWaitsRequest { command_ids };
         let asked = client.get_ended_waits(request(ask, TIMEOUT)).await;
         assert_eq!(asked.err().map(|it| it.code()), code, "{saga_id} {step}");
 
         let (saga_id, step) = (saga_id.into(), step.into());
-        let steps = vec![message!(pb::AbandonedStep { saga_id, step })];
-        let report = message!(pb::AbandonStepsRequest { steps });
+        let steps = vec![pb::AbandonedStep { saga_id, step }];
+        let report = pb::AbandonStepsRequest { steps };
         let reported = client.abandon_steps(request(report, TIMEOUT)).await;
         assert_eq!(reported.err().map(|it| it.code()), code);
     }
@@ -78,7 +75,7 @@ async fn guards_are_looked_up_by_index_also_while_they_are_few() {
     sqlx::raw_sql(few).execute(remote.db()).await.unwrap();
 
     let command_ids = vec![format!("{}:sign:fwd", Uuid::now_v7()); 500];
-    let ask = request(message!(pb::GetEndedWaitsRequest { command_ids }), TIMEOUT);
+    let ask = request(pb::GetEndedWaitsRequest { command_ids }, TIMEOUT);
     let mut client = WaitServiceClient::new(channel(&remote.url()).unwrap());
     client.get_ended_waits(ask).await.unwrap();
     // A session reports its reads when it ends, at the latest.

@@ -128,8 +128,8 @@ impl<const RELEASE: usize> Saga for Rental<RELEASE> {
         ]
     }
 
-    fn budget_before_pivot() -> Duration {
-        DAY * if RELEASE == 13 { 2 } else { 1 }
+    fn budget_before_pivot() -> Option<Duration> {
+        Some(DAY * if RELEASE == 13 { 2 } else { 1 })
     }
 }
 

@@ -1,11 +1,15 @@
-//! The project that `tercet new` of commit 39093485 wrote, and what its program stored. Never change these files.
+//! The project that `tercet new` of commit 39093485 wrote, and what its program stored. Never change the dumps; port the programs
+//! if a name changes.
 
 mod asleep;
 mod saga;
 mod venue;
 pub(crate) mod with_bank;
 
-use tercet_sdk::{Command, Config, Reply, Saga, Service, Sql, sqlx};
+use tercet_sdk::{
+    Config, Saga, Service, sqlx,
+    untyped::{Command, Reply, Sql},
+};
 use tercet_testbed::{eventually, kafka, postgres::TestDatabase};
 
 use crate::library::TIMEOUT;

@@ -1,7 +1,10 @@
 //! The saga's steps. Those that can be undone come first, then the pivot, which cannot.
 
 use serde::{Deserialize, Serialize};
-use tercet_sdk::{Command, Reply, Saga, Sql, Step};
+use tercet_sdk::{
+    Saga, Step,
+    untyped::{Command, Reply, Sql},
+};
 
 /// What the commands are made of. It is saved with the saga.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -35,7 +38,7 @@ fn venue(handler: &'static str, wish: &Wish) -> Command {
 mod tests {
     use tercet_sdk::{
         Status,
-        testing::{Decision, sweep},
+        testing::{CommandResult, sweep},
     };
 
     use super::*;
@@ -51,8 +54,10 @@ mod tests {
         let runs = sweep::<Booking>(wish, |command, decision| {
             let is_undo = UNDOS.iter().any(|(_, undo)| *undo == command.name);
             match decision {
-                Decision::Done => Some(Reply::done()),
-                Decision::Refused => (!is_undo).then(|| Reply::refused("NO", "the test refuses")),
+                CommandResult::Done => Some(Reply::done()),
+                CommandResult::Refused => {
+                    (!is_undo).then(|| Reply::refused("NO", "the test refuses"))
+                }
             }
         });
         assert!(runs.iter().any(|it| it.status == Status::Compensated));

@@ -1,6 +1,6 @@
 //! The participant. Each handler takes effect once, however often its command arrives.
 
-use tercet_sdk::{Call, Config, Reply, Result, Service, sqlx};
+use tercet_sdk::{Call, Config, Result, Service, sqlx, untyped::Reply};
 
 const SEATS: &str = "CREATE TABLE seats (name text PRIMARY KEY, booking uuid, has_ticket bool NOT NULL DEFAULT false);
     INSERT INTO seats (name) VALUES ('A1'), ('A2'), ('A3')";

@@ -47,10 +47,9 @@ async fn approve(sagas: &Running, id: Uuid) -> Result {
     clippy::disallowed_methods,
     reason = "an application spawns its own tasks"
 )]
-fn in_tasks([service, checked]: [Service; 2], shared: &Arc<Running>, own: Running, other: Running) {
+fn in_tasks([service, checked]: [Service; 2], shared: &Arc<Running>, own: Running) {
     spawn(service.start());
     spawn(async move { checked.check_deployment().await });
     spawn(shared.until_signal());
     spawn(async move { own.until_signal().await });
-    spawn(Running::until_signal(other));
 }

@@ -2,18 +2,18 @@
 
 /// A number of shards, 1 to [`ShardCount::MAX`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ShardCount(i16);
+pub(crate) struct ShardCount(i16);
 
 /// The number of shards is out of range.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("must be 1 to {}", ShardCount::MAX)]
-pub struct InvalidShardCount;
+pub(crate) struct InvalidShardCount;
 
 impl ShardCount {
     /// More shards than concurrent buyers bring nothing.
-    pub const MAX: i16 = 64;
+    pub(crate) const MAX: i16 = 64;
 
-    pub fn parse(number: i32) -> Result<Self, InvalidShardCount> {
+    pub(crate) fn parse(number: i32) -> Result<Self, InvalidShardCount> {
         i16::try_from(number)
             .ok()
             .filter(|count| (1..=Self::MAX).contains(count))
@@ -21,7 +21,7 @@ impl ShardCount {
             .ok_or(InvalidShardCount)
     }
 
-    pub const fn get(self) -> i16 {
+    pub(crate) const fn get(self) -> i16 {
         self.0
     }
 }

@@ -3,7 +3,7 @@
 use tercet_admin::{OperatorAction, parse_batch};
 use tercet_contracts::{
     catalogue::ON_HAND_MAX,
-    current::inventory::v1::{
+    inventory::v1::{
         self as pb, stock_batch_service_server::StockBatchService,
         stock_count_service_server::StockCountService,
     },

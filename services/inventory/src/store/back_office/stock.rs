@@ -9,7 +9,7 @@ use crate::{
 
 /// The result of [`adjust`].
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum AdjustResult {
+pub(crate) enum AdjustResult {
     /// The stock after this call.
     Done(StockLevel),
     /// The current stock. An earlier call with the same id has changed it.
@@ -21,7 +21,10 @@ pub enum AdjustResult {
 }
 
 /// Loads the stock of one SKU.
-pub async fn find(conn: &mut PgConnection, sku: &Sku) -> Result<Option<StockLevel>, StoreError> {
+pub(crate) async fn find(
+    conn: &mut PgConnection,
+    sku: &Sku,
+) -> Result<Option<StockLevel>, StoreError> {
     Ok(find_all(conn, vec![sku]).await?.pop())
 }
 
@@ -43,7 +46,7 @@ pub(crate) async fn find_all(
 }
 
 /// Lists stock in SKU order, starting after `after`, at most `limit` SKUs.
-pub async fn list(
+pub(crate) async fn list(
     conn: &mut PgConnection,
     after: Option<&Sku>,
     limit: i64,
@@ -64,7 +67,7 @@ pub async fn list(
 ///
 /// The insert into the journal claims the id. It waits for a concurrent transaction with the same id,
 /// whose row only the next statement can see.
-pub async fn adjust(
+pub(crate) async fn adjust(
     conn: &mut PgConnection,
     adjustment: &Adjustment,
 ) -> Result<AdjustResult, StoreError> {

@@ -40,7 +40,7 @@ const CHANGE: &str = "change AS MATERIALIZED (
 
 /// A change of a reservation that the caller has locked.
 #[derive(Debug)]
-pub struct Change {
+pub(crate) struct Change {
     id: ReservationId,
     old_state: State,
     new_state: State,
@@ -49,7 +49,7 @@ pub struct Change {
 
 impl Change {
     /// Without a `movement`, its stock stays as it is.
-    pub fn new(reservation: &Reservation, state: State, movement: Option<Movement>) -> Self {
+    pub(crate) fn new(reservation: &Reservation, state: State, movement: Option<Movement>) -> Self {
         Self {
             id: reservation.id,
             old_state: reservation.state,
@@ -60,7 +60,7 @@ impl Change {
 }
 
 /// Changes the states of reservations, raises their versions by one, and moves their stock.
-pub fn change(statement: &mut Statement, changes: &[Change]) {
+pub(crate) fn change(statement: &mut Statement, changes: &[Change]) {
     if changes.is_empty() {
         return;
     }

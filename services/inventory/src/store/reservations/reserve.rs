@@ -54,7 +54,7 @@ const RECORD: &str = "all_taken AS MATERIALIZED (
 
 /// A basket, and for whom it is reserved.
 #[derive(Debug)]
-pub struct Wanted<'a> {
+pub(crate) struct Wanted<'a> {
     pub id: ReservationId,
     pub order_id: OrderId,
     pub saga_id: Uuid,

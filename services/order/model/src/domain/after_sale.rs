@@ -13,7 +13,6 @@ pub type Units = BTreeMap<String, i64>;
 /// Stored in the order's row. The claim, the parcels and the returns are the sum of the order's [`Change`]s, each of
 /// which is an event. The rest is a copy of what its payment and its replacements have.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct AfterSale {
     pub is_claimed: bool,
     /// Who has the claim. Empty if that is unknown.
@@ -37,7 +36,6 @@ pub struct AfterSale {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Shipment {
     /// From 1. It names a parcel without a tracking number.
     pub number: u32,
@@ -62,7 +60,6 @@ impl Shipment {
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
-#[non_exhaustive]
 pub enum ShipmentState {
     #[default]
     InTransit,
@@ -92,7 +89,6 @@ impl ShipmentState {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Return {
     /// Also that of its saga and its refund. It is derived from `key`, so a repeat has it also after a restore.
     pub id: Uuid,
@@ -150,7 +146,6 @@ impl Return {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Change {
     /// By this packer.
     Claimed(String),

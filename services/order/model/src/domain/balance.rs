@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 use super::{AfterSale, Return};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Refunds {
     /// By refunds and repayments.
     pub paid_back_minor: i64,

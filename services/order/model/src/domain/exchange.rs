@@ -12,7 +12,6 @@ use super::{AfterSale, Return, Units};
 
 /// What a return's deduction is for, as the shop has stated it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Link {
     /// From 1. The highest counts, so a recovery cannot bring an earlier link back.
     pub number: u32,
@@ -36,7 +35,6 @@ impl Link {
 
 /// A free order, as the order that pays for it knows it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Replacement {
     pub units: i64,
     /// Those that the customer has, or will get.
@@ -69,7 +67,6 @@ impl Replacement {
 
 /// A replacement has failed, and an operator must act.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum FailedExchange {
     /// The customer has so many minor units neither as goods nor as money.
     Due(i64),

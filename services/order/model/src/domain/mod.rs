@@ -16,6 +16,3 @@ pub use order::{CancelReason, LINES_MAX, MissingLine, OrderState, QUANTITY_MAX, 
 pub use product::{Product, Sku};
 pub use tercet_money::{Currency, Money, UnknownCurrency};
 pub use text::{CustomerId, InvalidText, PaymentMethod, Remark};
-
-#[doc(hidden)]
-pub use crate::compat::order::{NewOrder, Order, OrderIds, PricedLine};

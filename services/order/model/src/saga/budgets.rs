@@ -4,7 +4,6 @@ use super::steps::{CHARGE_PAYMENT, HOLD_PAYMENT, RESERVE_STOCK};
 
 /// A setting of order-service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Budget {
     pub variable: &'static str,
     pub default_seconds: u32,

@@ -3,8 +3,7 @@
 use super::steps::{CANCEL, RETURN, Row, WITH_CHARGE, WITH_HOLD};
 
 pub const PLACE_ORDER: &str = "place-order";
-/// It has the steps of [`PLACE_ORDER`]. An older instance reads the reference only from a saga of this name, and one
-/// may continue the saga during a deployment or after a rollback.
+/// It has the steps of [`PLACE_ORDER`]. Only stored sagas have this kind.
 pub const PLACE_WITH_REFERENCE: &str = "place-order-with-reference";
 pub const PLACE_WITH_HOLD: &str = "place-order-with-hold";
 pub const PLACE_FREE: &str = "place-free-order";

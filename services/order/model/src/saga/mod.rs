@@ -9,9 +9,6 @@ pub use step_info::{StepInfo, awaited, is_placing, is_returning, kinds, stage};
 pub use steps::Wording;
 pub use tercet_saga::{Class, Direction};
 
-#[doc(hidden)]
-pub use crate::compat::saga::*;
-
 /// The reason of `RefundDelayed` while the card processor has accepted a refund and not finished it. That can take
 /// days, so payment-service has the alert for it.
 pub const REFUND_PENDING: &str = "REFUND_PENDING";

@@ -12,7 +12,6 @@ use crate::Service;
 
 /// A step of any saga.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct StepInfo {
     pub name: &'static str,
     /// The kind of its saga.

@@ -82,7 +82,6 @@ pub(super) const RETURN: &[Row] = &[
 
 /// How people read that a step, or its undo, is running.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Wording {
     /// The `stage` of the order: "stock is being reserved".
     pub stage: &'static str,

@@ -9,7 +9,7 @@ use tercet_service_kit::work::repeat;
 use tercet_telemetry::metrics::definitions::{ORDER_UNCLAIMED_OLDEST, ORDER_UNSHIPPED_OLDEST};
 use tokio_util::sync::CancellationToken;
 
-use crate::layers::{
+use crate::{
     app::{App, OrderPage},
     error::Error,
     store::orders::{self, Waiting},

@@ -2,15 +2,12 @@
 
 use std::time::Duration;
 
-use tercet_contracts::{
-    current::payment::v1::{
-        GetPaymentRequest, Payment, payment_service_client::PaymentServiceClient,
-    },
-    message,
+use tercet_contracts::payment::v1::{
+    GetPaymentRequest, Payment, payment_service_client::PaymentServiceClient,
 };
 use uuid::Uuid;
 
-use crate::layers::{
+use crate::{
     app::{
         App, Asker,
         back_office::optional_read::{DEADLINE, read_within},
@@ -26,7 +23,7 @@ const WAIT_MAX: Duration = Duration::from_secs(2);
 
 impl App {
     /// Updates the withdrawn amount of an order, or of the original of a replacement.
-    pub(in crate::layers::app) async fn refresh_payment(
+    pub(in crate::app) async fn refresh_payment(
         &self,
         id: OrderId,
         asker: &Asker,
@@ -52,7 +49,7 @@ impl App {
         let peer = self.payment.as_ref().filter(|_| order.total_minor > 0)?;
         let read = |channel| async {
             let payment_id = order.payment_id.to_string();
-            let request = peer.request(message!(GetPaymentRequest { payment_id }), DEADLINE);
+            let request = peer.request(GetPaymentRequest { payment_id }, DEADLINE);
             PaymentServiceClient::new(channel)
                 .get_payment(request)
                 .await

@@ -9,7 +9,7 @@ use sqlx::PgConnection;
 use tercet_idempotency::Key;
 use tercet_outbox::Appended;
 
-use crate::layers::{
+use crate::{
     app::{App, place_request::Request},
     domain::{Draft, Order, OrderId},
     error::Error,
@@ -20,10 +20,7 @@ use crate::layers::{
 impl App {
     /// Completes the draft of a replacement. A refusal stays in the draft, so a repeated request still gets its
     /// response after the original has been cancelled or archived.
-    pub(in crate::layers::app) async fn with_original(
-        &self,
-        mut draft: Draft,
-    ) -> Result<Draft, Error> {
+    pub(in crate::app) async fn with_original(&self, mut draft: Draft) -> Result<Draft, Error> {
         let mut next = draft.replaces_order_id;
         while let Some(id) = next {
             let order = match self.get_order(id).await {
@@ -42,18 +39,14 @@ impl App {
 
 /// The orders that the requests of one transaction replace.
 #[derive(Default)]
-pub(in crate::layers::app) struct Originals {
+pub(in crate::app) struct Originals {
     locked: HashMap<OrderId, Order>,
     refused: HashMap<Key, Error>,
 }
 
 impl Originals {
     /// Returns a new order, unless it is a replacement that is refused. Those admitted before it count for the limit.
-    pub(in crate::layers::app) fn admit(
-        &mut self,
-        key: &Key,
-        order: Order,
-    ) -> Result<Order, Error> {
+    pub(in crate::app) fn admit(&mut self, key: &Key, order: Order) -> Result<Order, Error> {
         if let Some(refusal) = self.refused.remove(key) {
             return Err(refusal);
         }
@@ -65,7 +58,7 @@ impl Originals {
     }
 }
 
-pub(in crate::layers::app) async fn lock_originals(
+pub(in crate::app) async fn lock_originals(
     conn: &mut PgConnection,
     requests: Vec<&Request>,
 ) -> Result<Originals, Error> {
@@ -94,7 +87,7 @@ pub(in crate::layers::app) async fn lock_originals(
 }
 
 /// Returns the events of the originals.
-pub(in crate::layers::app) async fn record(
+pub(in crate::app) async fn record(
     conn: &mut PgConnection,
     placed: Vec<(&Request, &Order)>,
     topic: &str,

@@ -4,7 +4,7 @@
 use tercet_crash_point::durable;
 use tercet_saga_postgres::admin;
 
-use crate::layers::{
+use crate::{
     app::{App, Asker},
     domain::{Change, OrderId, Return, ReturnRequest},
     error::Error,

@@ -4,7 +4,7 @@
 use tercet_crash_point::durable;
 use uuid::Uuid;
 
-use crate::layers::{
+use crate::{
     app::{App, Asker},
     domain::{LinkRequest, OrderId, Report},
     error::Error,

@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, fmt, sync::Arc};
 use futures::future::BoxFuture;
 use tercet_inbox::{Envelope, HandleError, Handled, Handler};
 
-use crate::layers::saga::{Outcomes, PaymentReports};
+use crate::saga::{Outcomes, PaymentReports};
 
 /// A [`Handler`] without its type.
 type Handle = dyn Fn(Envelope) -> BoxFuture<'static, Result<Handled, HandleError>> + Send + Sync;
@@ -27,7 +27,7 @@ impl Consumers {
     }
 
     /// The handler of a payment's sums, for those that do not come by Kafka.
-    pub(in crate::layers::app) fn payment_reports(&self) -> &PaymentReports {
+    pub(in crate::app) fn payment_reports(&self) -> &PaymentReports {
         &self.other_topics.reports
     }
 

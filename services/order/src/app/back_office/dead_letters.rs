@@ -4,19 +4,19 @@ use std::time::Duration;
 
 use tercet_inbox::dead_letters::{self, DeadLetter, Entry, OperatorAction, Redriven};
 
-use crate::layers::{
+use crate::{
     app::{App, split_page},
     domain::Remark,
     error::{DeadLetterError, Error},
 };
 
 /// Older ones cannot be redriven: the inbox rows that detect duplicates may have been purged.
-pub const REDRIVE_AGE_MAX: Duration = dead_letters::AGE_MAX;
+pub(crate) const REDRIVE_AGE_MAX: Duration = dead_letters::AGE_MAX;
 /// A hundred years.
 const ANY_AGE: Duration = Duration::from_hours(100 * 365 * 24);
 
 #[derive(Clone, Copy, Debug)]
-pub struct ListDeadLetters {
+pub(crate) struct ListDeadLetters {
     pub include_redriven: bool,
     /// The last one of the previous page.
     pub after: Option<i64>,
@@ -24,14 +24,14 @@ pub struct ListDeadLetters {
 }
 
 #[derive(Clone, Debug)]
-pub struct DeadLetterPage {
+pub(crate) struct DeadLetterPage {
     pub dead_letters: Vec<DeadLetter>,
     /// Where the next page starts; `None` on the last page.
     pub next: Option<i64>,
 }
 
 #[derive(Clone, Debug)]
-pub struct RedriveDeadLetter {
+pub(crate) struct RedriveDeadLetter {
     pub id: i64,
     pub actor: Remark,
     pub reason: Remark,

@@ -2,7 +2,7 @@
 
 use tercet_service_kit::page_token::TimePosition;
 
-use crate::layers::{
+use crate::{
     app::App,
     domain::{CustomerId, Order},
     error::Error,
@@ -27,7 +27,7 @@ pub(crate) struct OrderPage {
 
 impl OrderPage {
     /// `orders` has one more than `size` if there is a next page.
-    pub(in crate::layers::app) fn of(orders: Vec<Order>, size: u32) -> Self {
+    pub(in crate::app) fn of(orders: Vec<Order>, size: u32) -> Self {
         let (orders, has_more) = split_page(orders, size);
         let last = orders.last().filter(|_| has_more);
         let next = last.map(|last| TimePosition {

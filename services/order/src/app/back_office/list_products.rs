@@ -1,7 +1,7 @@
 //! List products by SKU.
 
 use super::list_orders::split_page;
-use crate::layers::{
+use crate::{
     app::App,
     domain::{Product, Sku},
     error::Error,
@@ -9,14 +9,14 @@ use crate::layers::{
 };
 
 #[derive(Clone, Debug)]
-pub struct ListProducts {
+pub(crate) struct ListProducts {
     /// The last SKU of the previous page.
     pub after: Option<Sku>,
     pub page_size: u32,
 }
 
 #[derive(Clone, Debug)]
-pub struct ProductPage {
+pub(crate) struct ProductPage {
     pub products: Vec<Product>,
     /// Where the next page starts; `None` on the last page.
     pub next: Option<Sku>,

@@ -8,13 +8,10 @@ use tonic::{Response, Status, transport::Channel};
 use tracing::Span;
 
 /// Longer than any wait, so that a slow answer does not count for the circuit breaker, which the sagas share.
-pub(in crate::layers::app) const DEADLINE: Duration = Duration::from_secs(5);
+pub(in crate::app) const DEADLINE: Duration = Duration::from_secs(5);
 
 /// `None` if the call fails, or takes longer than `wait_max`.
-pub(in crate::layers::app) async fn read_within<
-    T,
-    F: Future<Output = Result<Response<T>, Status>>,
->(
+pub(in crate::app) async fn read_within<T, F: Future<Output = Result<Response<T>, Status>>>(
     wait_max: Duration,
     peer: &Peer,
     span: Span,

@@ -2,7 +2,7 @@
 
 use tokio::{sync::Mutex, time::Instant};
 
-use crate::layers::{
+use crate::{
     app::App,
     error::Error,
     store::back_office::reports::{self as store, Minute, Sales},

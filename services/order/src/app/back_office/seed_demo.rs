@@ -3,7 +3,7 @@
 use sqlx::PgPool;
 use tercet_crash_point::durable;
 
-use crate::layers::{
+use crate::{
     domain::{Currency, Money, Product, Sku},
     error::{BoxError, Error},
     store,

@@ -2,12 +2,12 @@
 
 use std::{collections::HashMap, time::Duration};
 
-use tercet_contracts::current::inventory::v1::{
+use tercet_contracts::inventory::v1::{
     BatchGetStockRequest, stock_batch_service_client::StockBatchServiceClient,
 };
 
 use super::optional_read::{DEADLINE, read_within};
-use crate::layers::{
+use crate::{
     app::App,
     domain::{MissingLine, Order, Sku},
 };

@@ -2,17 +2,14 @@
 
 use std::time::Duration;
 
-use tercet_contracts::{
-    current::payment::v1::{
-        GetPaymentChallengeRequest, GetPaymentChallengeResponse,
-        payment_service_client::PaymentServiceClient,
-    },
-    message,
+use tercet_contracts::payment::v1::{
+    GetPaymentChallengeRequest, GetPaymentChallengeResponse,
+    payment_service_client::PaymentServiceClient,
 };
 use tercet_order_model::saga::steps::HOLD_PAYMENT;
 use tercet_saga::{Direction, command_id};
 
-use crate::layers::{app::App, domain::Order, error::Error};
+use crate::{app::App, domain::Order, error::Error};
 
 const METHOD: &str = "tercet.payment.v1.PaymentService/GetPaymentChallenge";
 const DEADLINE: Duration = Duration::from_secs(8);
@@ -27,7 +24,7 @@ impl App {
         };
         let read = |channel| async {
             let payment_id = order.payment_id.to_string();
-            let request = message!(GetPaymentChallengeRequest { payment_id });
+            let request = GetPaymentChallengeRequest { payment_id };
             PaymentServiceClient::new(channel)
                 .get_payment_challenge(peer.request(request, DEADLINE))
                 .await

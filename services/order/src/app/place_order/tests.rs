@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::{
-    layers::domain::Refusal,
+    domain::Refusal,
     tests::fixture::{Fixture, fresh_key},
 };
 

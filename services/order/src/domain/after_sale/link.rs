@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use uuid::Uuid;
 
 use super::Refusal;
-use crate::layers::domain::{Change, Link, Order, Return};
+use crate::domain::{Change, Link, Order, Return};
 
 #[derive(Clone, Debug)]
 pub(crate) struct LinkRequest {
@@ -46,8 +46,10 @@ impl Order {
         field: &'static str,
     ) -> Result<Link, Refusal> {
         let refuse = |rule| Err(Refusal::Link { field, rule });
-        let mut link = Link::default();
-        link.number = 1;
+        let mut link = Link {
+            number: 1,
+            ..Link::default()
+        };
         for (id, minor) in paid_minor {
             let Some(new) = self.after_sale.replacements.get(id) else {
                 return refuse("be among the order's replacements");

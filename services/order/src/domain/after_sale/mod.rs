@@ -16,7 +16,7 @@ pub(crate) use link::LinkRequest;
 pub(crate) use returns::ReturnRequest;
 pub(crate) use shipping::Report;
 
-use crate::layers::domain::{Order, OrderState, Units};
+use crate::domain::{Order, OrderState, Units};
 
 /// Of parcels, of returns, and of replacements. An order with so many of 50 lines still fits into one message.
 const ENTRIES_MAX: usize = 100;

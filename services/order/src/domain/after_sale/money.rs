@@ -1,6 +1,6 @@
 //! What an order says of its money. A replacement has none of its own: its original pays for it.
 
-use crate::layers::domain::{Order, OrderState, Refunds, Replacement, order::units_of};
+use crate::domain::{Order, OrderState, Refunds, Replacement, order::units_of};
 
 impl Order {
     pub(crate) fn refunds(&self) -> Refunds {

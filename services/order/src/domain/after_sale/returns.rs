@@ -4,7 +4,7 @@ use tercet_money::card;
 use uuid::Uuid;
 
 use super::{ENTRIES_MAX, Party, Refusal, check_within, shares::Shares};
-use crate::layers::domain::{Link, Order, Return, Units};
+use crate::domain::{Link, Order, Return, Units};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ReturnRequest {

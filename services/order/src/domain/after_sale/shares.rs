@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use tercet_money::card;
 
-use crate::layers::domain::{Line, Order};
+use crate::domain::{Line, Order};
 
 pub(super) struct Shares<'a> {
     pub(super) shipping_minor: i64,

@@ -1,7 +1,7 @@
 //! The warehouse's calls. A repeated or late one has no changes.
 
 use super::{ENTRIES_MAX, Refusal, check_within};
-use crate::layers::domain::{Change, Order, Shipment, ShipmentState, Units};
+use crate::domain::{Change, Order, Shipment, ShipmentState, Units};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Report {
@@ -134,10 +134,11 @@ impl Order {
         if known.len() >= ENTRIES_MAX {
             return Err(Refusal::Limit("parcels"));
         }
-        let mut parcel = Shipment::default();
-        parcel.number = known.last().map_or(1, |last| last.number + 1);
-        parcel.tracking_number.clone_from(&report.tracking_number);
-        Ok(parcel)
+        Ok(Shipment {
+            number: known.last().map_or(1, |last| last.number + 1),
+            tracking_number: report.tracking_number.clone(),
+            ..Shipment::default()
+        })
     }
 
     /// The units of a parcel. `lines` may name some that a return has dropped before this report came.

@@ -2,7 +2,7 @@ use rand::{RngExt as _, SeedableRng as _, rngs::StdRng, seq::SliceRandom as _};
 use serde_json::json;
 
 use super::*;
-use crate::layers::domain::{
+use crate::domain::{
     Adjustment, Change, OrderId,
     ShipmentState::{self, Delivered, InTransit, Undeliverable},
 };

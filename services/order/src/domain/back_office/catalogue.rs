@@ -1,6 +1,6 @@
 //! Operators' edits of products.
 
-use crate::layers::domain::{Money, Product, Sku};
+use crate::domain::{Money, Product, Sku};
 
 /// A product, and whether it can be ordered.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -8,13 +8,13 @@ use time::{Duration, OffsetDateTime};
 use uuid::Uuid;
 
 /// How long an event waits for a missing lower version.
-pub const GAP_WAIT: Duration = Duration::MINUTE;
+pub(crate) const GAP_WAIT: Duration = Duration::MINUTE;
 /// More than the delay between the topics, and between the databases' clocks.
 const LATE_AFTER: Duration = Duration::seconds(5);
 
 /// Where an event belongs.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Position {
+pub(crate) struct Position {
     pub aggregate_id: Uuid,
     pub service: String,
     pub version: i64,
@@ -29,7 +29,7 @@ impl Position {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Event {
+pub(crate) struct Event {
     pub position: Position,
     pub id: Uuid,
     /// Its type, without the package.
@@ -39,13 +39,16 @@ pub struct Event {
 
 /// How a new event relates to those before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Arrival {
+pub(crate) struct Arrival {
     pub is_late: bool,
     pub follows_gap: bool,
 }
 
 /// The events of `batch` that are new, given the IDs and positions that are `stored` of their orders and aggregates.
-pub fn admit<'a>(stored: &[(Uuid, Position)], batch: &'a [Event]) -> Vec<(&'a Event, Arrival)> {
+pub(crate) fn admit<'a>(
+    stored: &[(Uuid, Position)],
+    batch: &'a [Event],
+) -> Vec<(&'a Event, Arrival)> {
     let mut seen = HashSet::new();
     let mut versions: HashMap<_, BTreeSet<i64>> = HashMap::new();
     let mut newest = HashMap::new();
@@ -88,7 +91,7 @@ pub fn admit<'a>(stored: &[(Uuid, Position)], batch: &'a [Event]) -> Vec<(&'a Ev
 
 /// A stored event.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Entry {
+pub(crate) struct Entry {
     pub event: Event,
     pub is_late: bool,
     /// Since it was stored.
@@ -96,7 +99,7 @@ pub struct Entry {
 }
 
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct History {
+pub(crate) struct History {
     /// Each with the number of missing versions directly before it.
     pub entries: Vec<(Entry, i64)>,
     /// The events that still wait for a lower version.
@@ -108,7 +111,7 @@ impl History {
     /// not wait: the topic may have deleted those before it.
     ///
     /// An event whose version was used before has its place by its time alone.
-    pub fn of(mut stored: Vec<Entry>) -> Self {
+    pub(crate) fn of(mut stored: Vec<Entry>) -> Self {
         let total = stored.len();
         stored.sort_by_key(|entry| {
             (

@@ -19,7 +19,7 @@ use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use tokio::sync::mpsc;
 use uuid::Uuid;
 
-use crate::layers::domain::back_office::history::{Event, Position};
+use crate::domain::back_office::history::{Event, Position};
 
 const BATCH_TIME: Duration = Duration::from_millis(500);
 const BATCH_RECORDS_MAX: u64 = 1000;

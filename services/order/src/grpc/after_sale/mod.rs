@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use tercet_admin::OperatorAction;
-use tercet_contracts::{current::order::v1 as pb, message};
+use tercet_contracts::order::v1 as pb;
 use tercet_grpc_status::FieldViolations;
 use tercet_service_kit::access;
 use tonic::{Request, Status, metadata::MetadataMap};
@@ -12,7 +12,7 @@ use super::{
     convert::{idempotency_key, page_of},
     status::complete,
 };
-use crate::layers::{
+use crate::{
     app::ListWaiting,
     domain::{
         LINES_MAX, Link, LinkRequest, Order, OrderId, OrderState, QUANTITY_MAX, Report, Return,
@@ -229,13 +229,13 @@ pub(super) fn add_to(view: &mut pb::Order, order: &Order) {
 
 fn shipment(parcel: &Shipment) -> pb::Shipment {
     let state = pb::shipment::State::from_str_name(&format!("STATE_{}", parcel.state.as_str()));
-    message!(pb::Shipment {
+    pb::Shipment {
         tracking_number: parcel.tracking_number.clone(),
         lines: lines(&parcel.lines),
         state: state.unwrap_or_default().into(),
         extra: parcel.is_extra,
-        replaces_tracking_number: parcel.replaces_tracking_number.clone()
-    })
+        replaces_tracking_number: parcel.replaces_tracking_number.clone(),
+    }
 }
 
 /// One that was only validated has neither id nor state.
@@ -247,7 +247,7 @@ pub(super) fn order_return(taken: &Return) -> pb::OrderReturn {
         (Some(_), _) => (taken.id.to_string(), State::Completed),
         (None, Some(_)) => (taken.id.to_string(), State::Refused),
     };
-    message!(pb::OrderReturn {
+    pb::OrderReturn {
         return_id,
         lines: lines(&taken.lines),
         state: state.into(),
@@ -258,31 +258,30 @@ pub(super) fn order_return(taken: &Return) -> pb::OrderReturn {
         owed_minor: taken.owed_minor,
         link: taken.link.as_ref().map(return_link),
         refunded_minor: taken.refunded_minor.unwrap_or_default(),
-        reason: taken.refusal.clone().unwrap_or_default()
-    })
+        reason: taken.refusal.clone().unwrap_or_default(),
+    }
 }
 
 fn return_link(link: &Link) -> pb::ReturnLink {
-    let paid = link.paid_minor.iter().map(|(id, &minor)| {
-        message!(pb::PaidReplacement {
+    let paid = link
+        .paid_minor
+        .iter()
+        .map(|(id, &minor)| pb::PaidReplacement {
             order_id: id.to_string(),
-            amount_minor: Some(minor)
-        })
-    });
-    message!(pb::ReturnLink {
+            amount_minor: Some(minor),
+        });
+    pb::ReturnLink {
         replacements: paid.collect(),
-        rest_refunded: link.is_rest_refunded
-    })
+        rest_refunded: link.is_rest_refunded,
+    }
 }
 
 fn lines(units: &Units) -> Vec<pb::Units> {
     units
         .iter()
-        .map(|(sku, &quantity)| {
-            message!(pb::Units {
-                sku: sku.clone(),
-                quantity
-            })
+        .map(|(sku, &quantity)| pb::Units {
+            sku: sku.clone(),
+            quantity,
         })
         .collect()
 }

@@ -1,7 +1,7 @@
 //! `BulkJobService`: operators apply one action to many sagas or dead letters.
 
 use tercet_admin::{OperatorAction, accepts_restored, reason_with_override};
-use tercet_contracts::current::bulk::v1::{
+use tercet_contracts::bulk::v1::{
     self as pb, bulk_item,
     bulk_job::{Action, State},
     bulk_job_service_server::BulkJobService,
@@ -12,7 +12,7 @@ use tercet_saga_postgres::protocol::admin::FilterParser;
 use tonic::{Request, Response, Status};
 use uuid::Uuid;
 
-use crate::layers::{
+use crate::{
     app::{
         App,
         back_office::bulk_jobs::{BulkAction, PrepareBulkJob},

@@ -1,15 +1,15 @@
 //! `CatalogueService`.
 
 use tercet_admin::{OperatorAction, parse_batch};
-use tercet_contracts::{
-    catalogue::parse_name,
-    current::catalogue::v1::{self as pb, catalogue_service_server::CatalogueService},
+use tercet_contracts::catalogue::{
+    parse_name,
+    v1::{self as pb, catalogue_service_server::CatalogueService},
 };
 use tercet_grpc_status::{Code, FieldViolations, Reason};
 use tercet_money::card;
 use tonic::{Request, Response, Status};
 
-use crate::layers::{
+use crate::{
     app::{App, ListProducts},
     domain::{
         Currency, Money, Product, Sku,

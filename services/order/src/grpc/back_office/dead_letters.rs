@@ -1,13 +1,11 @@
 //! `InboxAdminService`: operators list, inspect and redrive dead letters.
 
 use tercet_admin::dead_letters::{view, whole_view};
-use tercet_contracts::current::inbox::v1::{
-    self as pb, inbox_admin_service_server::InboxAdminService,
-};
+use tercet_contracts::inbox::v1::{self as pb, inbox_admin_service_server::InboxAdminService};
 use tercet_service_kit::access;
 use tonic::{Request, Response, Status};
 
-use crate::layers::{
+use crate::{
     app::{
         App,
         back_office::dead_letters::{ListDeadLetters, RedriveDeadLetter},
@@ -17,7 +15,7 @@ use crate::layers::{
 };
 
 #[derive(Clone, Debug)]
-pub struct InboxAdmin {
+pub(crate) struct InboxAdmin {
     pub(crate) app: App,
 }
 

@@ -1,14 +1,11 @@
 //! `OrderHistoryService`.
 
-use tercet_contracts::{
-    current::order::v1::{self as pb, order_history_service_server::OrderHistoryService},
-    message,
-};
+use tercet_contracts::order::v1::{self as pb, order_history_service_server::OrderHistoryService};
 use tercet_service_kit::access;
 use time::OffsetDateTime;
 use tonic::{Request, Response, Status};
 
-use crate::layers::{
+use crate::{
     app::App,
     domain::{OrderId, Remark, back_office::history::Entry},
     grpc::{
@@ -29,10 +26,10 @@ impl OrderHistoryService for OrderHistory {
     ) -> Result<Response<pb::GetOrderHistoryResponse>, Status> {
         let id = convert::order_id(&request.get_ref().order_id)?;
         let history = status::or_archived(&self.0, self.0.get_order_history(id).await).await?;
-        Ok(Response::new(message!(pb::GetOrderHistoryResponse {
+        Ok(Response::new(pb::GetOrderHistoryResponse {
             events: history.entries.into_iter().map(event).collect(),
             waiting_count: history.waiting.try_into().unwrap_or(i32::MAX),
-        })))
+        }))
     }
 
     async fn rebuild_order_history(
@@ -73,16 +70,16 @@ impl OrderHistoryService for OrderHistory {
             .zip(order)
             .ok_or_else(|| status::invalid(violations))?;
         let page = self.0.list_activity(cursor, order).await?;
-        Ok(Response::new(message!(pb::ListActivityResponse {
+        Ok(Response::new(pb::ListActivityResponse {
             activities: page.activities.into_iter().map(activity).collect(),
             cursor_time: Some(page.cursor.into()),
             more: page.has_more,
-        })))
+        }))
     }
 }
 
 fn event((Entry { event, is_late, .. }, missing_before): (Entry, i64)) -> pb::HistoryEvent {
-    message!(pb::HistoryEvent {
+    pb::HistoryEvent {
         event_time: Some(event.position.occurred_at.into()),
         service: event.position.service,
         aggregate_id: event.position.aggregate_id.to_string(),
@@ -92,11 +89,11 @@ fn event((Entry { event, is_late, .. }, missing_before): (Entry, i64)) -> pb::Hi
         payload: event.payload,
         missing_before,
         late: is_late,
-    })
+    }
 }
 
 fn activity(activity: Activity) -> pb::Activity {
-    message!(pb::Activity {
+    pb::Activity {
         event_time: Some(activity.occurred_at.into()),
         order_id: activity
             .order_id
@@ -105,5 +102,5 @@ fn activity(activity: Activity) -> pb::Activity {
         source: activity.source,
         name: activity.name,
         detail: activity.detail,
-    })
+    }
 }

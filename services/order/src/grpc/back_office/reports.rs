@@ -1,12 +1,9 @@
 //! `OrderReportService`.
 
-use tercet_contracts::current::order::v1::{
-    self as pb, order_report_service_server::OrderReportService,
-};
-use tercet_contracts::message;
+use tercet_contracts::order::v1::{self as pb, order_report_service_server::OrderReportService};
 use tonic::{Request, Response, Status};
 
-use crate::layers::{
+use crate::{
     app::{App, ListOrders, back_office::reports::Reports},
     domain::{CustomerId, OrderId, Remark, Violation},
     grpc::{
@@ -70,10 +67,10 @@ impl OrderReportService for OrderReports {
         };
         let page = self.0.app.list_orders(list).await?;
         let (orders, next_page_token) = view::page(page, &filter);
-        Ok(Response::new(message!(pb::SearchOrdersResponse {
+        Ok(Response::new(pb::SearchOrdersResponse {
             orders,
-            next_page_token
-        })))
+            next_page_token,
+        }))
     }
 
     async fn get_last_hour(
@@ -81,11 +78,11 @@ impl OrderReportService for OrderReports {
         _: Request<pb::GetLastHourRequest>,
     ) -> Result<Response<pb::GetLastHourResponse>, Status> {
         let (minutes, last_day) = self.0.last_hour().await?;
-        Ok(Response::new(message!(pb::GetLastHourResponse {
+        Ok(Response::new(pb::GetLastHourResponse {
             is_cut: minutes.iter().map(|minute| minute.placed).sum::<i32>() >= ORDERS_MAX,
             minutes: minutes.iter().map(minute).collect(),
             last_day: last_day.into_iter().map(sales).collect(),
-        })))
+        }))
     }
 }
 
@@ -119,7 +116,7 @@ fn selection(request: &pb::SearchOrdersRequest, violations: &mut Vec<Violation>)
 }
 
 fn minute(minute: &Minute) -> pb::Minute {
-    message!(pb::Minute {
+    pb::Minute {
         start_time: Some(minute.start.into()),
         confirmed_count: minute.confirmed,
         cancelled_count: minute.placed - minute.confirmed - minute.unfinished,
@@ -127,14 +124,14 @@ fn minute(minute: &Minute) -> pb::Minute {
         latency_p50_seconds: minute.latency_p50,
         latency_p99_seconds: minute.latency_p99,
         backlog_count: minute.backlog,
-    })
+    }
 }
 
 fn sales(sales: Sales) -> pb::Sales {
-    message!(pb::Sales {
+    pb::Sales {
         currency: sales.currency,
         order_count: sales.orders,
         total_minor: sales.total_minor,
         is_cut: sales.is_cut,
-    })
+    }
 }

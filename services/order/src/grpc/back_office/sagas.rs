@@ -8,7 +8,7 @@ use tercet_saga_postgres::protocol::admin::{self, Why, Wish};
 use tonic::Status;
 use uuid::Uuid;
 
-use crate::layers::{
+use crate::{
     app::{
         App,
         back_office::sagas::{Intervene, Operation, OrderEnd},

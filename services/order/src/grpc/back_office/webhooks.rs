@@ -1,14 +1,11 @@
 //! `WebhookService`: operators list failed deliveries, and send them again.
 
 use tercet_admin::OperatorAction;
-use tercet_contracts::{
-    current::order::v1::{self as pb, webhook_service_server::WebhookService},
-    message,
-};
+use tercet_contracts::order::v1::{self as pb, webhook_service_server::WebhookService};
 use tercet_grpc_status::FieldViolations;
 use tonic::{Request, Response, Status};
 
-use crate::layers::{
+use crate::{
     app::back_office::webhooks::Webhooks,
     domain::OrderId,
     gateway::back_office::webhooks::is_name,
@@ -41,10 +38,10 @@ impl WebhookService for Webhooks {
             .last()
             .filter(|_| has_more)
             .map(|delivery| delivery.id);
-        Ok(Response::new(message!(pb::ListFailedDeliveriesResponse {
+        Ok(Response::new(pb::ListFailedDeliveriesResponse {
             deliveries: found.into_iter().map(view).collect(),
-            next_page_token: next_page_token(FILTER, last.as_ref())
-        })))
+            next_page_token: next_page_token(FILTER, last.as_ref()),
+        }))
     }
 
     async fn resend_deliveries(
@@ -71,9 +68,7 @@ impl WebhookService for Webhooks {
             order_id: order_id.map(OrderId::uuid),
         };
         let count = self.resend(which, operator).await?;
-        Ok(Response::new(message!(pb::ResendDeliveriesResponse {
-            count
-        })))
+        Ok(Response::new(pb::ResendDeliveriesResponse { count }))
     }
 
     async fn discard_deliveries(
@@ -89,20 +84,18 @@ impl WebhookService for Webhooks {
         let operator = OperatorAction::parse(&mut violations, &request.actor, &request.reason);
         let operator = complete(Some(operator), violations)?;
         let count = self.discard(endpoint, operator).await?;
-        Ok(Response::new(message!(pb::DiscardDeliveriesResponse {
-            count
-        })))
+        Ok(Response::new(pb::DiscardDeliveriesResponse { count }))
     }
 }
 
 fn view(delivery: Delivery) -> pb::Delivery {
-    message!(pb::Delivery {
+    pb::Delivery {
         endpoint: delivery.endpoint,
         event_id: delivery.event_id.to_string(),
         event_type: delivery.event_type,
         order_id: delivery.order_id.to_string(),
         attempts: delivery.attempts,
         error: delivery.error.unwrap_or_default(),
-        next_attempt_time: delivery.next_attempt_at.map(Into::into)
-    })
+        next_attempt_time: delivery.next_attempt_at.map(Into::into),
+    }
 }

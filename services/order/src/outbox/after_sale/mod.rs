@@ -1,18 +1,17 @@
 //! The event of each change after the sale. It has the whole change, so `tercet recover` can apply a lost one again.
 
-use serde::ser::Error as _;
-use tercet_contracts::{current::events::v1 as pb, message};
+use tercet_contracts::events::v1 as pb;
 use tercet_outbox::NewEvent;
 
 use super::events::{new_event, once};
-use crate::layers::domain::{Change, Link, Order, ShipmentState, Units};
+use crate::domain::{Change, Link, Order, ShipmentState, Units};
 
 pub(crate) fn event(order: &Order, change: &Change, topic: &str) -> serde_json::Result<NewEvent> {
     let order_id = order.id.to_string();
     let reference = order.published_reference();
     macro_rules! event {
         ($name:ident $(, $field:ident)*) => {
-            new_event(order, topic, &message!(pb::$name { order_id, reference $(, $field)* }))
+            new_event(order, topic, &pb::$name { order_id, reference $(, $field)*, ..Default::default() })
         };
     }
     match change {
@@ -22,21 +21,21 @@ pub(crate) fn event(order: &Order, change: &Change, topic: &str) -> serde_json::
         }
         Change::Released => event!(OrderClaimReleased),
         Change::Shipment(parcel) => {
-            let shipment = Some(message!(pb::Shipment {
+            let shipment = Some(pb::Shipment {
                 number: parcel.number,
                 tracking_number: parcel.tracking_number.clone(),
                 lines: lines(&parcel.lines),
                 extra: parcel.is_extra,
-                replaces_tracking_number: parcel.replaces_tracking_number.clone()
-            }));
+                replaces_tracking_number: parcel.replaces_tracking_number.clone(),
+            });
             match parcel.state {
                 ShipmentState::Delivered => event!(OrderDelivered, shipment),
                 ShipmentState::Undeliverable => event!(OrderUndeliverable, shipment),
-                _ => event!(OrderShipped, shipment),
+                ShipmentState::InTransit => event!(OrderShipped, shipment),
             }
         }
         Change::Return(taken) => {
-            let order_return = Some(message!(pb::OrderReturn {
+            let order_return = Some(pb::OrderReturn {
                 return_id: taken.id.to_string(),
                 key: taken.key.clone(),
                 lines: lines(&taken.lines),
@@ -49,19 +48,20 @@ pub(crate) fn event(order: &Order, change: &Change, topic: &str) -> serde_json::
                 unshipped: taken.only_unshipped,
                 link: taken.link.as_ref().map(return_link),
                 refunded_minor: taken.refunded_minor.unwrap_or_default(),
-                reason: taken.refusal.clone().unwrap_or_default()
-            }));
+                reason: taken.refusal.clone().unwrap_or_default(),
+            });
             macro_rules! of_return {
                 ($name:ident) => {
                     once(
                         order,
                         taken.id,
                         topic,
-                        &message!(pb::$name {
+                        &pb::$name {
                             order_id,
                             reference,
-                            order_return
-                        }),
+                            order_return,
+                            ..Default::default()
+                        },
                     )
                 };
             }
@@ -75,33 +75,31 @@ pub(crate) fn event(order: &Order, change: &Change, topic: &str) -> serde_json::
             let (return_id, link) = (id.to_string(), Some(return_link(link)));
             event!(OrderReturnLinked, return_id, link)
         }
-        _ => Err(serde_json::Error::custom("the change has no event")),
     }
 }
 
 fn return_link(link: &Link) -> pb::ReturnLink {
-    let paid = link.paid_minor.iter().map(|(id, &amount_minor)| {
-        message!(pb::PaidReplacement {
+    let paid = link
+        .paid_minor
+        .iter()
+        .map(|(id, &amount_minor)| pb::PaidReplacement {
             order_id: id.to_string(),
             amount_minor,
-            returned_units: link.returned_units.get(id).copied().unwrap_or_default()
-        })
-    });
-    message!(pb::ReturnLink {
+            returned_units: link.returned_units.get(id).copied().unwrap_or_default(),
+        });
+    pb::ReturnLink {
         number: link.number,
         replacements: paid.collect(),
-        rest_refunded: link.is_rest_refunded
-    })
+        rest_refunded: link.is_rest_refunded,
+    }
 }
 
 fn lines(units: &Units) -> Vec<pb::StockLine> {
     units
         .iter()
-        .map(|(sku, &quantity)| {
-            message!(pb::StockLine {
-                sku: sku.clone(),
-                quantity
-            })
+        .map(|(sku, &quantity)| pb::StockLine {
+            sku: sku.clone(),
+            quantity,
         })
         .collect()
 }

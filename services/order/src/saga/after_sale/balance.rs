@@ -4,7 +4,7 @@ use sqlx::PgConnection;
 use tercet_outbox::{Appended, enqueue};
 use uuid::Uuid;
 
-use crate::layers::{
+use crate::{
     domain::{Order, OrderId, OrderState},
     error::Error,
     outbox::events,
@@ -32,7 +32,7 @@ pub(crate) async fn tell_original(
 }
 
 /// `None` for an order that is archived or corrupt, which must not stop the work of others.
-pub(in crate::layers::saga) async fn lock(
+pub(in crate::saga) async fn lock(
     conn: &mut PgConnection,
     id: OrderId,
 ) -> Result<Option<Order>, Error> {

@@ -9,7 +9,7 @@ use tercet_order_model::saga::{
 };
 use tercet_saga::{Failure, Saga, Step};
 
-use crate::layers::saga::{
+use crate::saga::{
     commands::Command,
     data::{Local, Returning, steps_in},
     reply::Reply,
@@ -88,7 +88,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::layers::saga::tests::{a_return, reply};
+    use crate::saga::tests::{a_return, reply};
 
     #[test]
     fn return_is_completed_with_what_the_refund_has_sent() {

@@ -7,7 +7,7 @@ use tercet_saga::{
 };
 
 use super::*;
-use crate::layers::saga::tests::{self, reply};
+use crate::saga::tests::{self, reply};
 
 fn an_order() -> Purchase {
     tests::an_order().order

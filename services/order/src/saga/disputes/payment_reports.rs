@@ -5,14 +5,14 @@
 //! comes again, or by both an ack and Kafka, changes nothing, and no inbox row is needed.
 
 use sqlx::{PgConnection, PgPool};
-use tercet_contracts::current::{events::v1 as pb, payment::v1::Payment};
+use tercet_contracts::{events::v1 as pb, payment::v1::Payment};
 use tercet_crash_point::commit;
 use tercet_inbox::BoxError;
 use tercet_outbox::{Appended, Wake, enqueue};
 use tercet_service_kit::owned;
 use uuid::Uuid;
 
-use crate::layers::{
+use crate::{
     domain::{Order, OrderId, PaymentId, Refunds},
     outbox::events,
     saga::{after_sale::balance, table::is},
@@ -21,7 +21,7 @@ use crate::layers::{
 
 /// Applies those events to their orders.
 #[derive(Clone, Debug)]
-pub struct PaymentReports {
+pub(crate) struct PaymentReports {
     pub pool: PgPool,
     pub order_topic: String,
     pub wake: Wake,
@@ -89,9 +89,10 @@ impl PaymentReports {
 impl Report {
     /// What the payment's latest event says. `None` if `order` already has its withdrawn amount.
     pub(crate) fn of_payment(order: &Order, payment: &Payment) -> Option<Self> {
-        let mut sums = Refunds::default();
-        sums.paid_back_minor = payment.refunded_minor + payment.repaid_minor;
-        sums.owed_minor = payment.owed_minor;
+        let sums = Refunds {
+            paid_back_minor: payment.refunded_minor + payment.repaid_minor,
+            owed_minor: payment.owed_minor,
+        };
         let known = order.after_sale.withdrawn_minor;
         Some(Self {
             order_id: order.id,
@@ -104,7 +105,7 @@ impl Report {
     }
 
     /// `None` for any other event. `version` is that of the record's header.
-    pub(in crate::layers::saga) fn read(
+    pub(in crate::saga) fn read(
         name: &str,
         payload: &[u8],
         version: Option<i64>,
@@ -127,9 +128,10 @@ impl Report {
             RefundFailed,
             FailedRefundResolved
         );
-        let mut sums = Refunds::default();
-        sums.paid_back_minor = totals.map_or(0, |totals| totals.paid_back_minor);
-        sums.owed_minor = totals.map_or(0, |totals| totals.owed_minor);
+        let sums = Refunds {
+            paid_back_minor: totals.map_or(0, |totals| totals.paid_back_minor),
+            owed_minor: totals.map_or(0, |totals| totals.owed_minor),
+        };
         if withdrawn_minor
             .min(sums.paid_back_minor)
             .min(sums.owed_minor)

@@ -8,10 +8,10 @@ use tercet_saga::{
 };
 
 use super::*;
-use crate::layers::{
+use crate::{
     domain::{CancelReason, LINES_MAX, MissingLine, PaymentMethod, QUANTITY_MAX, Sku},
     saga::{
-        Purchase,
+        data::Purchase,
         tests::{an_order, reply},
     },
 };

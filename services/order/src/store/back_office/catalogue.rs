@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use sqlx::{PgConnection, Row, postgres::PgRow};
 
-use crate::layers::{
+use crate::{
     domain::{Sku, back_office::catalogue::Entry},
     error::Error,
     store::products::{bind_columns, page, product, rows_of},

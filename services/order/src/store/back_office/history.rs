@@ -7,7 +7,7 @@ use tercet_crash_point::durable;
 use tercet_order_model::HISTORY_EVENTS_MAX;
 use uuid::Uuid;
 
-use crate::layers::{
+use crate::{
     domain::back_office::history::{Arrival, Entry, Event, GAP_WAIT, Position},
     gateway::back_office::history::Offsets,
 };

@@ -3,7 +3,7 @@
 use sqlx::{PgConnection, Row as _, postgres::PgRow};
 use time::OffsetDateTime;
 
-use crate::layers::store::back_office::admin::was_challenged;
+use crate::store::back_office::admin::was_challenged;
 
 /// Bounds the time of the query.
 pub(crate) const ORDERS_MAX: i32 = 100_000;

@@ -12,7 +12,7 @@ use tercet_crash_point::durable;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use crate::layers::gateway::back_office::webhooks::failure::{Effect, Failure};
+use crate::gateway::back_office::webhooks::failure::{Effect, Failure};
 
 /// The consumer's name in the inbox.
 pub(crate) const CONSUMER: &str = "webhooks";

@@ -13,7 +13,7 @@ use tercet_statements::Statement;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use crate::layers::{
+use crate::{
     domain::{CancelReason, Order, OrderId, OrderState, PaymentId, SagaId},
     error::Error,
 };
@@ -23,7 +23,7 @@ pub(crate) use read::{Filter, Waiting, find_saga, list, list_waiting, load, load
 
 /// The state of a payment's failed refunds, from one of its events.
 #[derive(Clone, Debug)]
-pub struct RefundFailure {
+pub(crate) struct RefundFailure {
     pub order_id: OrderId,
     pub payment_id: PaymentId,
     pub payment_version: i64,

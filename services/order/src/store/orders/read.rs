@@ -8,7 +8,7 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::row::{columns, corrupt, order_with_progress};
-use crate::layers::{
+use crate::{
     domain::{CustomerId, Order, OrderId, OrderState, SagaId, customers_reference},
     error::Error,
 };

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use sqlx::{Row as _, postgres::PgRow, types::Json};
 use uuid::Uuid;
 
-use crate::layers::{
+use crate::{
     domain::{
         Adjustment, AfterSale, CancelReason, Currency, CustomerId, Line, Order, OrderId,
         OrderState, Original, PaymentMethod, Progress, stage,

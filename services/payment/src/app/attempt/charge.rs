@@ -24,10 +24,8 @@ use time::Duration;
 
 use super::{Attempt, AttemptResult, STORED_ERROR, UNAVAILABLE, unavailable, undecided};
 use crate::{
-    domain::{ApiOperation, ChargeOutcome, Reason},
-    gateway::{
-        CardKind, CardProcessor, Intent, IntentId, IntentRequest, IntentState, ProcessorFailure,
-    },
+    domain::{ChargeOutcome, Operation, Reason},
+    gateway::{CardKind, Failure, Gateway, Intent, IntentId, IntentRequest, IntentState},
     store::payments::Record,
 };
 
@@ -45,7 +43,7 @@ const PERIODS: [(Duration, Duration); 3] = [
 /// The value that the next call needs, or the result with which the attempt ends early.
 pub(super) type Step<T> = Result<T, AttemptResult>;
 
-impl<G: CardProcessor> Attempt<G> {
+impl<G: Gateway> Attempt<G> {
     /// Captures the money, or finds out whether it was captured.
     pub(in crate::app) async fn charge(&mut self, record: &Record) -> AttemptResult {
         let state = async {
@@ -93,9 +91,9 @@ impl<G: CardProcessor> Attempt<G> {
         for key_number in 0..KEYS_MAX {
             let confirm = gateway.confirm_intent(intent, record.payment.id, key_number, card);
             let confirm = around("gateway.confirm", confirm);
-            match self.log_intent(ApiOperation::Confirm, confirm).await {
+            match self.log_intent(Operation::Confirm, confirm).await {
                 Err(failure) if failure.is_stored_error() => {}
-                Err(ProcessorFailure::Refused { reason, .. }) => {
+                Err(Failure::Refused { reason, .. }) => {
                     return self.state_after_refusal(intent, reason).await;
                 }
                 answer => return self.state_after(intent, answer).await,
@@ -139,7 +137,7 @@ impl<G: CardProcessor> Attempt<G> {
     async fn cancel(&mut self, intent: &IntentId) -> Step<IntentState> {
         let gateway = Arc::clone(&self.gateway);
         let cancel = around("gateway.cancel", gateway.cancel_intent(intent));
-        let answer = self.log_intent(ApiOperation::Cancel, cancel).await;
+        let answer = self.log_intent(Operation::Cancel, cancel).await;
         self.state_after(intent, answer).await
     }
 
@@ -147,7 +145,7 @@ impl<G: CardProcessor> Attempt<G> {
     async fn state_after(
         &mut self,
         intent: &IntentId,
-        answer: Result<Intent, ProcessorFailure>,
+        answer: Result<Intent, Failure>,
     ) -> Step<IntentState> {
         match answer {
             Ok(intent) => Ok(intent.state),
@@ -161,18 +159,16 @@ impl<G: CardProcessor> Attempt<G> {
     async fn retrieve(&mut self, intent: &IntentId) -> Step<IntentState> {
         let gateway = Arc::clone(&self.gateway);
         let retrieve = around("gateway.retrieve", gateway.retrieve_intent(intent));
-        let found = self
-            .log_intent(ApiOperation::RetrieveIntent, retrieve)
-            .await;
+        let found = self.log_intent(Operation::RetrieveIntent, retrieve).await;
         Ok(found.map_err(|failure| unavailable(&failure))?.state)
     }
 
     /// Logs a call whose answer may show the capture.
     fn log_intent(
         &mut self,
-        operation: ApiOperation,
-        call: impl Future<Output = Result<Intent, ProcessorFailure>>,
-    ) -> impl Future<Output = Result<Intent, ProcessorFailure>> {
+        operation: Operation,
+        call: impl Future<Output = Result<Intent, Failure>>,
+    ) -> impl Future<Output = Result<Intent, Failure>> {
         let logged = self.calls.log_charge(operation, call, describe);
         let charge_id = &mut self.charge_id;
         async move {
@@ -206,20 +202,20 @@ impl<G: CardProcessor> Attempt<G> {
                 reference: record.reference.as_deref(),
             };
             let create = around("gateway.create", self.gateway.create_intent(&request));
-            let created = self.calls.log(ApiOperation::CreateIntent, create, describe);
+            let created = self.calls.log(Operation::CreateIntent, create, describe);
             match created.await {
                 Ok(intent) => return Ok(self.set_intent(intent.id)),
                 // The failed create may have left an intent. No worker has its ID, so none confirms it.
                 Err(failure) if failure.is_stored_error() => {}
-                Err(failure @ ProcessorFailure::Unknown { .. }) => {
+                Err(failure @ Failure::Unknown { .. }) => {
                     return Err(unavailable(&failure));
                 }
                 // Nothing was created, so there is nothing to confirm.
-                Err(ProcessorFailure::Refused { reason, .. }) if record.attempts == 1 => {
+                Err(Failure::Refused { reason, .. }) if record.attempts == 1 => {
                     return Err(declined(reason));
                 }
                 // An earlier attempt may have created the intent.
-                Err(ProcessorFailure::Refused { reason, .. }) => {
+                Err(Failure::Refused { reason, .. }) => {
                     return self.find_intent(record).await?.ok_or(declined(reason));
                 }
             }
@@ -237,10 +233,7 @@ impl<G: CardProcessor> Attempt<G> {
             let find = self.gateway.find_intents(id, at + from..at + until);
             let find = around("gateway.find", find);
             let describe = |found: &Vec<_>| if found.is_empty() { "NONE" } else { "FOUND" };
-            let found = self
-                .calls
-                .log(ApiOperation::FindIntents, find, describe)
-                .await;
+            let found = self.calls.log(Operation::FindIntents, find, describe).await;
             intents.extend(found.map_err(|failure| unavailable(&failure))?);
             // An intent that has not succeeded may be left from a create that failed, so the search continues.
             if (intents.iter()).any(|intent: &Intent| intent.state == IntentState::Succeeded) {

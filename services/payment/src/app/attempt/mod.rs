@@ -22,8 +22,8 @@ use tercet_payment_model::CallFailure;
 pub(super) use self::refund::{pending, refunded};
 pub(super) use crate::domain::AttemptResult;
 use crate::{
-    domain::{ApiOperation, ProcessorCall, Reason},
-    gateway::{FailureCause, ProcessorFailure, with_notes},
+    domain::{Operation, ProcessorCall, Reason},
+    gateway::{Failure, FailureCause, with_notes},
 };
 
 /// One reason for all kinds of missing answers: each change of the reason is published.
@@ -61,10 +61,10 @@ impl Calls {
     /// Awaits `call`, and adds it. `describe` names an answer that is no failure.
     fn log<T>(
         &mut self,
-        operation: ApiOperation,
-        call: impl Future<Output = Result<T, ProcessorFailure>>,
+        operation: Operation,
+        call: impl Future<Output = Result<T, Failure>>,
         describe: impl FnOnce(&T) -> &'static str,
-    ) -> impl Future<Output = Result<T, ProcessorFailure>> {
+    ) -> impl Future<Output = Result<T, Failure>> {
         let logged = self.log_charge(operation, call, describe);
         async move { logged.await.0 }
     }
@@ -72,10 +72,10 @@ impl Calls {
     /// The same, with the ID of the charge if the answer is an intent that has succeeded.
     fn log_charge<T>(
         &mut self,
-        operation: ApiOperation,
-        call: impl Future<Output = Result<T, ProcessorFailure>>,
+        operation: Operation,
+        call: impl Future<Output = Result<T, Failure>>,
         describe: impl FnOnce(&T) -> &'static str,
-    ) -> impl Future<Output = (Result<T, ProcessorFailure>, Option<String>)> {
+    ) -> impl Future<Output = (Result<T, Failure>, Option<String>)> {
         // Each future around it would keep a copy of its kilobytes.
         let call = with_notes(Box::pin(call));
         async move {
@@ -88,16 +88,16 @@ impl Calls {
 
     fn push(
         &mut self,
-        operation: ApiOperation,
-        answer: Result<(&'static str, Option<String>), &ProcessorFailure>,
+        operation: Operation,
+        answer: Result<(&'static str, Option<String>), &Failure>,
         request_id: Option<String>,
     ) {
         let (result, detail) = match answer {
             Ok(result) => result,
-            Err(ProcessorFailure::Refused { detail, .. }) => {
+            Err(Failure::Refused { detail, .. }) => {
                 (CallFailure::Refused.as_str(), Some(detail.clone()))
             }
-            Err(ProcessorFailure::Unknown { cause, detail }) => {
+            Err(Failure::Unknown { cause, detail }) => {
                 let result = match cause {
                     FailureCause::NotSent => CallFailure::NoAnswer,
                     FailureCause::TimedOut => CallFailure::TimedOut,
@@ -118,7 +118,7 @@ impl Calls {
     }
 }
 
-pub(super) fn unavailable(failure: &ProcessorFailure) -> AttemptResult {
+pub(super) fn unavailable(failure: &Failure) -> AttemptResult {
     AttemptResult::Undecided {
         reason: Reason::from_code(UNAVAILABLE),
         retry_after: failure.retry_after(),

@@ -18,12 +18,12 @@ use tercet_crash_point::around;
 use super::{Attempt, AttemptResult, STORED_ERROR, unavailable, undecided};
 use crate::{
     domain::{
-        ApiOperation, NextStep, REFUND_FAILED, REFUND_PENDING, Reason, RefundList, RefundState,
+        NextStep, Operation, REFUND_FAILED, REFUND_PENDING, Reason, RefundList, RefundState,
         disputes::dispute::Dispute,
         payment::Payment,
         refund::{Origin, Refund},
     },
-    gateway::{CardProcessor, CreatedRefund, IntentId, NewRefund, ProcessorFailure},
+    gateway::{CreatedRefund, Failure, Gateway, IntentId, NewRefund},
     store::payments::Record,
 };
 
@@ -31,7 +31,7 @@ use crate::{
 const KEYS_MAX: i32 = 3;
 const REFUND_ID_REUSED: &str = "REFUND_ID_REUSED";
 
-impl<G: CardProcessor> Attempt<G> {
+impl<G: Gateway> Attempt<G> {
     /// Refunds the money once. `listed` was read just before, and the payment has recorded its other refunds.
     pub(in crate::app) async fn refund(
         &mut self,
@@ -124,7 +124,7 @@ impl<G: CardProcessor> Attempt<G> {
         };
         let create = around("gateway.refund", self.gateway.create_refund(&request));
         let describe = |created: &_| state_of(created).as_str();
-        let answer = self.calls.log(ApiOperation::Refund, create, describe).await;
+        let answer = self.calls.log(Operation::Refund, create, describe).await;
         let id = answer.as_ref().ok().map(|created| created.id.clone());
         match answer.map(|created| state_of(&created)) {
             Ok(RefundState::Succeeded) => AttemptResult::Refunded(refund, id),
@@ -138,9 +138,7 @@ impl<G: CardProcessor> Attempt<G> {
                     AttemptResult::KeySpent { refund, reason }
                 }
             }
-            Err(ProcessorFailure::Refused { reason, .. }) => {
-                AttemptResult::RefundRefused { refund, reason }
-            }
+            Err(Failure::Refused { reason, .. }) => AttemptResult::RefundRefused { refund, reason },
             // The processor may still complete that request. Another key is safe only if the charge has no
             // room for both refunds.
             Err(failure) if failure.is_stored_error() => {
@@ -167,20 +165,16 @@ impl<G: CardProcessor> Attempt<G> {
     pub(in crate::app) async fn list(
         &mut self,
         intent: &IntentId,
-    ) -> Result<(RefundList, Vec<Dispute>), ProcessorFailure> {
+    ) -> Result<(RefundList, Vec<Dispute>), Failure> {
         let refunds = self.list_refunds(intent).await?;
         let list = around("gateway.list_disputes", self.gateway.list_disputes(intent));
-        let disputes = self
-            .calls
-            .log(ApiOperation::ListDisputes, list, |_| "LISTED");
+        let disputes = self.calls.log(Operation::ListDisputes, list, |_| "LISTED");
         Ok((refunds, disputes.await?))
     }
 
-    async fn list_refunds(&mut self, intent: &IntentId) -> Result<RefundList, ProcessorFailure> {
+    async fn list_refunds(&mut self, intent: &IntentId) -> Result<RefundList, Failure> {
         let list = around("gateway.list_refunds", self.gateway.list_refunds(intent));
-        let listed = self
-            .calls
-            .log(ApiOperation::ListRefunds, list, |_| "LISTED");
+        let listed = self.calls.log(Operation::ListRefunds, list, |_| "LISTED");
         listed.await
     }
 }
@@ -198,7 +192,7 @@ pub(in crate::app) fn pending(refund: Refund, listed: &RefundList) -> AttemptRes
 }
 
 /// A refund that was pending stays so when a read fails. Another reason would start its saga's time budget.
-fn not_listed(payment: &Payment, failure: &ProcessorFailure) -> AttemptResult {
+fn not_listed(payment: &Payment, failure: &Failure) -> AttemptResult {
     match &payment.reported_reason {
         Some(reason) if reason.as_str() == REFUND_PENDING => AttemptResult::Undecided {
             reason: reason.clone(),

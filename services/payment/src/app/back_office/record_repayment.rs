@@ -11,7 +11,7 @@ use crate::{
 
 /// An operator's request.
 #[derive(Debug, Clone)]
-pub struct RecordRepayment {
+pub(crate) struct RecordRepayment {
     pub payment_id: PaymentId,
     pub amount: Money,
     pub action: OperatorAction,

@@ -16,7 +16,7 @@ use crate::{
 
 /// An operator's request.
 #[derive(Debug, Clone)]
-pub struct RefundPart {
+pub(crate) struct RefundPart {
     /// Chosen by the caller: a repeated request has no second effect.
     pub id: RefundId,
     pub payment_id: PaymentId,
@@ -27,7 +27,7 @@ pub struct RefundPart {
 impl App {
     /// Returns the refund: open at first, and its current state when the request is repeated.
     #[tracing::instrument(skip_all, fields(tercet.payment.id = %request.payment_id))]
-    pub async fn refund_part(&self, request: RefundPart) -> Result<PartialRefund, Error> {
+    pub(crate) async fn refund_part(&self, request: RefundPart) -> Result<PartialRefund, Error> {
         let app = self.clone();
         owned(async move {
             let mut tx = app.inner.participant.begin(1).await?;

@@ -10,7 +10,7 @@ use crate::{
 
 impl App {
     /// `false`: nothing was captured, so there is nothing to check.
-    pub async fn request_check(&self, id: PaymentId) -> Result<bool, Error> {
+    pub(crate) async fn request_check(&self, id: PaymentId) -> Result<bool, Error> {
         let payment = self.load_payment(id).await?.payment;
         let intent_id = payment.gateway_intent_id;
         let Some(intent_id) = intent_id.filter(|_| payment.captured_minor > 0) else {

@@ -24,7 +24,7 @@ use crate::{
         payment::Payment,
         refund::Refund,
     },
-    gateway::{CardProcessor, IntentId, ProcessorFailure},
+    gateway::{Failure, Gateway, IntentId},
     store::{
         disputes::{self, checks},
         gateway_attempts::{self, LoggedCall},
@@ -38,7 +38,7 @@ const CHECK_INCOMPLETE: &str = "CHECK_INCOMPLETE";
 #[derive(Debug, thiserror::Error)]
 pub(in crate::app) enum CheckError {
     #[error(transparent)]
-    Gateway(#[from] ProcessorFailure),
+    Gateway(#[from] Failure),
     #[error(transparent)]
     App(#[from] Error),
     /// The processor's lists may be older than the payment.
@@ -46,7 +46,7 @@ pub(in crate::app) enum CheckError {
     Outdated,
 }
 
-impl<G: CardProcessor> Worker<G> {
+impl<G: Gateway> Worker<G> {
     /// `before` was read before this call. `attempt` keeps only the calls of a check that failed.
     pub(in crate::app) async fn check(
         &self,

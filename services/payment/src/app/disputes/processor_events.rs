@@ -20,7 +20,7 @@ use super::check_payment::CheckError;
 use crate::{
     app::{Error, Worker, attempt::Attempt},
     domain::Status,
-    gateway::{CardProcessor, IntentId},
+    gateway::{Gateway, IntentId},
     store::{
         disputes::processor_events::{self, Claimed},
         payments,
@@ -36,15 +36,15 @@ const POLL_OVERLAP: time::Duration = time::Duration::minutes(5);
 
 /// How the processor's events are polled and kept.
 #[derive(Debug, Clone, Copy)]
-pub struct EventOptions {
+pub(crate) struct EventOptions {
     pub poll_every: Duration,
     /// An event that is done is deleted at this age.
     pub keep: Duration,
 }
 
-impl<G: CardProcessor> Worker<G> {
+impl<G: Gateway> Worker<G> {
     /// Polls, checks and purges until `shutdown`. What is interrupted is claimed again.
-    pub async fn run_events(self, options: EventOptions, shutdown: CancellationToken) {
+    pub(crate) async fn run_events(self, options: EventOptions, shutdown: CancellationToken) {
         let challenges = self.keep_polling_challenges(options.poll_every);
         let pool = &self.app.inner.pool;
         let events = Queue::new("processor_events", processor_events::OLDEST_DUE).watch(pool);
@@ -98,7 +98,7 @@ impl<G: CardProcessor> Worker<G> {
     }
 
     /// Stores the events that the processor lists since the last poll of any instance.
-    pub async fn poll_events(&self) -> Result<(), String> {
+    pub(crate) async fn poll_events(&self) -> Result<(), String> {
         let reader = self.app.clone();
         let app = self.app.clone();
         let poll = async {
@@ -122,7 +122,7 @@ impl<G: CardProcessor> Worker<G> {
     }
 
     /// Deletes old events. Returns for how many seconds the oldest open one has had no check.
-    pub async fn purge_events(&self, keep: Duration) -> Result<f64, Error> {
+    pub(crate) async fn purge_events(&self, keep: Duration) -> Result<f64, Error> {
         let app = self.app.clone();
         owned(async move {
             let mut conn = app.inner.pool.acquire().await?;
@@ -138,7 +138,7 @@ impl<G: CardProcessor> Worker<G> {
     }
 
     /// Claims events that are due, checks their payments, and returns their number.
-    pub async fn check_due(&self) -> Result<usize, Error> {
+    pub(crate) async fn check_due(&self) -> Result<usize, Error> {
         let app = self.app.clone();
         let claimed = owned(async move {
             let mut conn = app.inner.pool.acquire().await?;

@@ -14,7 +14,7 @@ use tokio::sync::OnceCell;
 
 use crate::{
     domain::PaymentId,
-    gateway::{CardProcessor, HoldCall, HoldState, IntentId, ProcessorFailure},
+    gateway::{Failure, Gateway, HoldCall, HoldState, IntentId},
 };
 
 /// With the challenge's deadline.
@@ -28,11 +28,11 @@ impl ChallengeSecrets {
     /// Concurrent calls share one read. A failed one is not remembered.
     pub(crate) async fn read(
         &self,
-        gateway: &impl CardProcessor,
+        gateway: &impl Gateway,
         id: PaymentId,
         intent: &IntentId,
         until: OffsetDateTime,
-    ) -> Result<HoldState, ProcessorFailure> {
+    ) -> Result<HoldState, Failure> {
         let cell = self.cell(id, until);
         let state = cell.get_or_try_init(|| gateway.call_hold(intent, id, HoldCall::Retrieve));
         state.await.cloned()

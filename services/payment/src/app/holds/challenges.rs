@@ -13,7 +13,7 @@ use time::OffsetDateTime;
 use crate::{
     app::{App, Error, Worker, disputes::check_payment::CheckError},
     domain::{HoldStage, PaymentId, ProcessorEvent, backoff},
-    gateway::{CardProcessor, IntentId},
+    gateway::{Gateway, IntentId},
     store::{
         holds::{self, OpenChallenges},
         payments,
@@ -57,7 +57,7 @@ impl App {
     }
 }
 
-impl<G: CardProcessor> Worker<G> {
+impl<G: Gateway> Worker<G> {
     pub(in crate::app) async fn keep_polling_challenges(&self, at_least_every: Duration) {
         let every = backoff::CHALLENGE_POLL_MIN.min(at_least_every);
         let mut rounds = Rounds::new("challenge-poll", every);

@@ -19,20 +19,20 @@ pub(crate) const DISPUTE_WON_LATE: &str = "DISPUTE_WON_LATE";
 
 impl Payment {
     pub(crate) fn balance(&self) -> Balance {
-        let mut balance = Balance::default();
-        balance.captured = self.captured_minor;
-        balance.returned = self.returned_minor;
-        balance.goodwill = self.goodwill_minor;
-        balance.refunded = self.refunded_minor;
-        balance.pending = self
-            .delayed_refund_minor
-            .saturating_add(self.pending_outside_minor);
-        balance.repaid = self.repaid_minor;
-        balance.owed = self.owed_minor;
-        balance.disputed = self.disputed_minor;
-        balance.charged_back = self.charged_back_minor;
-        balance.is_undone = self.status == Status::Refunded && self.must_be_undone();
-        balance
+        Balance {
+            captured: self.captured_minor,
+            returned: self.returned_minor,
+            goodwill: self.goodwill_minor,
+            refunded: self.refunded_minor,
+            pending: self
+                .delayed_refund_minor
+                .saturating_add(self.pending_outside_minor),
+            repaid: self.repaid_minor,
+            owed: self.owed_minor,
+            disputed: self.disputed_minor,
+            charged_back: self.charged_back_minor,
+            is_undone: self.status == Status::Refunded && self.must_be_undone(),
+        }
     }
 
     pub(crate) fn pending_changed(&self) -> EventKind {

@@ -4,7 +4,7 @@ use crate::domain::Remark;
 
 /// Who made the change, and why.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct OperatorAction {
+pub(crate) struct OperatorAction {
     pub actor: Remark,
     pub reason: Remark,
 }

@@ -268,7 +268,7 @@ impl Differences {
 
 /// Why an operator's repayment is rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum RepaymentRejected {
+pub(crate) enum RepaymentRejected {
     #[error("a refund is in progress")]
     RefundInProgress,
     #[error("the charge is disputed: the customer may get the money from the dispute")]

@@ -8,8 +8,7 @@ use crate::domain::{DisputeState, Money, Reason};
 
 /// A dispute with its balance transactions. Only they say how much money it has moved.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Dispute {
+pub(crate) struct Dispute {
     /// The processor's ID.
     pub id: String,
     /// May differ from the charge's.

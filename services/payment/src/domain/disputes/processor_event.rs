@@ -6,7 +6,7 @@ use crate::domain::PaymentId;
 
 /// It only names the charge to check: events get lost, and arrive twice, late and out of order.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ProcessorEvent {
+pub(crate) struct ProcessorEvent {
     pub id: String,
     /// For example `refund.failed`.
     pub kind: String,

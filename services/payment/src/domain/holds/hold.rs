@@ -24,7 +24,7 @@ pub(crate) struct HoldTerms {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Hold {
+pub(crate) struct Hold {
     pub stage: HoldStage,
     pub return_url: Option<String>,
     pub challenge_until: OffsetDateTime,

@@ -58,7 +58,7 @@ pub(in crate::gateway) fn is_id(text: &str, prefix: &str) -> bool {
 
 /// Why a webhook is rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum InvalidWebhook {
+pub(crate) enum InvalidWebhook {
     #[error("the header Stripe-Signature is missing or matches no webhook secret")]
     Signature,
     #[error("the time of the signature is more than five minutes from this machine's clock")]
@@ -69,7 +69,7 @@ pub enum InvalidWebhook {
 
 /// Verifies a webhook, and then reads it. `secrets` are separated by commas or white space; one must match.
 /// `None`: the event does not concern us.
-pub fn read_webhook(
+pub(crate) fn read_webhook(
     signature: &str,
     body: &[u8],
     secrets: &str,

@@ -5,11 +5,11 @@ use serde::de::DeserializeOwned;
 use crate::gateway::{
     client::Answer,
     errors,
-    port::{FailureCause, ProcessorFailure},
+    port::{Failure, FailureCause},
     wire,
 };
 
-pub(super) fn failure(answer: &Answer, error: Option<errors::Error>) -> ProcessorFailure {
+pub(super) fn failure(answer: &Answer, error: Option<errors::Error>) -> Failure {
     errors::failure(
         answer.status,
         answer.retry_after,
@@ -18,14 +18,14 @@ pub(super) fn failure(answer: &Answer, error: Option<errors::Error>) -> Processo
     )
 }
 
-pub(super) fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, ProcessorFailure> {
+pub(super) fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Failure> {
     serde_json::from_slice(body).map_err(|_| unreadable("the answer"))
 }
 
 pub(super) fn parse_error(
     answer: &Answer,
     expected: impl Fn(&wire::Intent) -> bool,
-) -> Result<Option<errors::Error>, ProcessorFailure> {
+) -> Result<Option<errors::Error>, Failure> {
     let error = errors::parse_error(&answer.body);
     let intent = error
         .as_ref()
@@ -36,16 +36,16 @@ pub(super) fn parse_error(
     }
 }
 
-pub(super) fn unreadable(what: &str) -> ProcessorFailure {
-    ProcessorFailure::Unknown {
+pub(super) fn unreadable(what: &str) -> Failure {
+    Failure::Unknown {
         cause: FailureCause::Inconclusive,
         detail: format!("cannot read {what}"),
     }
 }
 
 /// The answer belongs to another call: a proxy may have confused its connections.
-pub(super) fn wrong_object() -> ProcessorFailure {
-    ProcessorFailure::Unknown {
+pub(super) fn wrong_object() -> Failure {
+    Failure::Unknown {
         cause: FailureCause::Inconclusive,
         detail: "the answer is about another object".to_owned(),
     }

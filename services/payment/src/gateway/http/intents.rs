@@ -11,7 +11,7 @@ use crate::{
     domain::PaymentId,
     gateway::{
         notes::note,
-        port::{CardKind, Intent, IntentId, IntentRequest, ProcessorFailure},
+        port::{CardKind, Failure, Intent, IntentId, IntentRequest},
         wire,
     },
 };
@@ -24,7 +24,7 @@ impl HttpProcessor {
         call: &'static str,
         request: RequestBuilder,
         expected: impl Fn(&wire::Intent) -> bool + Send,
-    ) -> Result<Intent, ProcessorFailure> {
+    ) -> Result<Intent, Failure> {
         let answer = self.client.send(call, request).await?;
         if answer.status.is_success() {
             let intent: wire::Intent = parse(&answer.body)?;
@@ -58,7 +58,7 @@ impl HttpProcessor {
         intent: &IntentRequest<'_>,
         reference: Option<&str>,
         installation: Option<&str>,
-    ) -> Result<Intent, ProcessorFailure> {
+    ) -> Result<Intent, Failure> {
         let payment_id = intent.payment_id;
         let key = key("create", payment_id, intent.key_number);
         let card = &intent.payment_method;
@@ -93,7 +93,7 @@ impl HttpProcessor {
         payment_id: PaymentId,
         key_number: u32,
         card: CardKind<'_>,
-    ) -> Result<Intent, ProcessorFailure> {
+    ) -> Result<Intent, Failure> {
         let is_saved_card = matches!(card, CardKind::Saved);
         let token = match card {
             CardKind::Token(token) => token.confirmation_token(),

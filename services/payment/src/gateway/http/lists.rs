@@ -6,7 +6,7 @@ use time::OffsetDateTime;
 use super::{HttpProcessor, answer::unreadable};
 use crate::{
     domain::ProcessorEvent,
-    gateway::{disputes::events::Event, port::ProcessorFailure},
+    gateway::{disputes::events::Event, port::Failure},
 };
 
 /// Stripe's limit.
@@ -19,7 +19,7 @@ impl HttpProcessor {
         &self,
         kinds: &[&str],
         since: OffsetDateTime,
-    ) -> Result<Vec<ProcessorEvent>, ProcessorFailure> {
+    ) -> Result<Vec<ProcessorEvent>, Failure> {
         let names: Vec<_> = (0..kinds.len()).map(|at| format!("types[{at}]")).collect();
         let types = names.iter().zip(kinds);
         let types = types.map(|(name, kind)| (name.as_str(), (*kind).to_owned()));
@@ -33,8 +33,8 @@ impl HttpProcessor {
         &self,
         call: &'static str,
         filter: &[(&str, String)],
-        select: impl Fn(T) -> Result<(String, Option<U>), ProcessorFailure> + Send,
-    ) -> Result<Vec<U>, ProcessorFailure> {
+        select: impl Fn(T) -> Result<(String, Option<U>), Failure> + Send,
+    ) -> Result<Vec<U>, Failure> {
         let path = call.trim_start_matches("GET /v1/");
         let mut selected = Vec::new();
         let mut after = None;

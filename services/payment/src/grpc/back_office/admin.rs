@@ -1,9 +1,8 @@
 //! The RPCs that show operators what the card processor has reported.
 
-use tercet_contracts::current::payment::v1::{
+use tercet_contracts::payment::v1::{
     self as pb, dispute::State, payment_admin_service_server::PaymentAdminService,
 };
-use tercet_contracts::message;
 use tercet_grpc_status::FieldViolations;
 use tercet_participant::protocol::complete;
 use tercet_service_kit::page_token::{self, PageError};
@@ -26,10 +25,10 @@ impl PaymentAdminService for Server {
         let (disputes, more) = self.app.list_disputes(state, after, limit).await?;
         let last = disputes.last().filter(|_| more);
         let next = last.map(|stored| page_token::encode(&token_scope(state), &stored.position()));
-        Ok(Response::new(message!(pb::ListDisputesResponse {
+        Ok(Response::new(pb::ListDisputesResponse {
             disputes: disputes.into_iter().map(dispute).collect(),
             next_page_token: next.unwrap_or_default(),
-        })))
+        }))
     }
 
     async fn get_processor_details(
@@ -47,9 +46,7 @@ impl PaymentAdminService for Server {
     ) -> Result<Response<pb::CheckPaymentResponse>, Status> {
         let id = convert::payment_id(&request.get_ref().payment_id)?;
         let is_queued = self.app.request_check(id).await?;
-        Ok(Response::new(message!(pb::CheckPaymentResponse {
-            is_queued
-        })))
+        Ok(Response::new(pb::CheckPaymentResponse { is_queued }))
     }
 }
 
@@ -80,7 +77,7 @@ fn token_scope(state: Option<DisputeState>) -> String {
 fn dispute(stored: StoredDispute) -> pb::DisputeDetails {
     let dispute = stored.dispute;
     let processor_status = dispute.processor_status.as_ref().map(ToString::to_string);
-    message!(pb::DisputeDetails {
+    pb::DisputeDetails {
         payment_id: stored.payment_id.to_string(),
         order_id: stored.order_id.to_string(),
         currency: dispute.amount.currency().to_string(),
@@ -88,22 +85,20 @@ fn dispute(stored: StoredDispute) -> pb::DisputeDetails {
         reinstated_minor: dispute.reinstated_minor(),
         processor_status: processor_status.unwrap_or_default(),
         dispute: Some(convert::dispute(dispute)),
-    })
+    }
 }
 
 fn details(details: ProcessorDetails) -> pb::GetProcessorDetailsResponse {
-    let pending_refund = details.pending_refund.map(|refund| {
-        message!(pb::PendingRefund {
-            refund_id: refund.id.to_string(),
-            amount_minor: refund.amount_minor,
-            pending_reason: refund.reason.unwrap_or_default(),
-            pending_time: Some(refund.since.into()),
-        })
+    let pending_refund = details.pending_refund.map(|refund| pb::PendingRefund {
+        refund_id: refund.id.to_string(),
+        amount_minor: refund.amount_minor,
+        pending_reason: refund.reason.unwrap_or_default(),
+        pending_time: Some(refund.since.into()),
     });
-    message!(pb::GetProcessorDetailsResponse {
+    pb::GetProcessorDetailsResponse {
         disputes: details.disputes.into_iter().map(dispute).collect(),
         pending_refund,
         gateway_call_count: details.call_count,
         is_check_queued: details.is_check_queued,
-    })
+    }
 }

@@ -3,11 +3,8 @@
 use std::time::Duration;
 
 use tercet_contracts::{
-    current::{
-        payment::v1 as pb,
-        saga::v1::{CommandContext, Direction},
-    },
-    message,
+    payment::v1 as pb,
+    saga::v1::{CommandContext, Direction},
 };
 use tercet_grpc_status::FieldViolations;
 use tercet_money::card;
@@ -22,11 +19,15 @@ use crate::{
     domain::{HoldTerms, OrderId, PaymentId, PaymentMethod},
 };
 
-pub fn charge_payment(call: &Request<pb::ChargePaymentRequest>) -> Result<OpenPayment, GrpcStatus> {
+pub(crate) fn charge_payment(
+    call: &Request<pb::ChargePaymentRequest>,
+) -> Result<OpenPayment, GrpcStatus> {
     open_payment(call, call.get_ref(), None, FieldViolations::default())
 }
 
-pub fn hold_payment(call: &Request<pb::HoldPaymentRequest>) -> Result<OpenPayment, GrpcStatus> {
+pub(crate) fn hold_payment(
+    call: &Request<pb::HoldPaymentRequest>,
+) -> Result<OpenPayment, GrpcStatus> {
     let request = call.get_ref().clone();
     let mut violations = FieldViolations::default();
     let ttl_seconds = request
@@ -48,19 +49,19 @@ pub fn hold_payment(call: &Request<pb::HoldPaymentRequest>) -> Result<OpenPaymen
         challenge_ttl: Duration::from_secs(seconds),
         return_url,
     });
-    let charge = message!(pb::ChargePaymentRequest {
+    let charge = pb::ChargePaymentRequest {
         context: request.context,
         payment_id: request.payment_id,
         order_id: request.order_id,
         amount_minor: request.amount_minor,
         currency: request.currency,
         payment_method: request.payment_method,
-        reference: request.reference
-    });
+        reference: request.reference,
+    };
     open_payment(call, &charge, hold, violations)
 }
 
-pub fn capture_payment(
+pub(crate) fn capture_payment(
     call: &Request<pb::CapturePaymentRequest>,
 ) -> Result<(CommandKey, PaymentId), GrpcStatus> {
     let request = call.get_ref();
@@ -104,7 +105,7 @@ fn open_payment<T>(
     complete(parsed, violations)
 }
 
-pub fn refund_payment(
+pub(crate) fn refund_payment(
     call: &Request<pb::RefundPaymentRequest>,
 ) -> Result<RefundPayment, GrpcStatus> {
     let context = call.get_ref().context.as_ref();
@@ -116,15 +117,17 @@ pub fn refund_payment(
     refund_command(call, call.get_ref(), direction)
 }
 
-pub fn refund_return(call: &Request<pb::RefundReturnRequest>) -> Result<RefundPayment, GrpcStatus> {
+pub(crate) fn refund_return(
+    call: &Request<pb::RefundReturnRequest>,
+) -> Result<RefundPayment, GrpcStatus> {
     let returned = call.get_ref().clone();
-    let request = message!(pb::RefundPaymentRequest {
+    let request = pb::RefundPaymentRequest {
         context: returned.context,
         payment_id: returned.payment_id,
         order_id: returned.order_id,
         amount_minor: returned.amount_minor,
-        currency: returned.currency
-    });
+        currency: returned.currency,
+    };
     refund_command(call, &request, Direction::Forward)
 }
 
@@ -179,12 +182,13 @@ mod tests {
 
     #[test]
     fn all_invalid_fields_of_a_charge_are_reported() {
-        let request = message!(pb::ChargePaymentRequest {
+        let request = pb::ChargePaymentRequest {
             payment_id: "7".into(),
             payment_method: "4242 4242".into(),
             amount_minor: -1,
             currency: "eur".into(),
-        });
+            ..Default::default()
+        };
         let status = charge_payment(&Request::new(request)).unwrap_err();
         let fields: Vec<_> = decode(&status)
             .violations

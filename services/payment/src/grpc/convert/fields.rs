@@ -14,7 +14,7 @@ pub(super) fn money(minor: i64, currency: &str, violations: &mut FieldViolations
 }
 
 /// Of a request without other fields.
-pub fn payment_id(text: &str) -> Result<PaymentId, GrpcStatus> {
+pub(crate) fn payment_id(text: &str) -> Result<PaymentId, GrpcStatus> {
     let mut violations = FieldViolations::default();
     let id = violations.take("payment_id", PaymentId::parse(text));
     complete(id, violations)

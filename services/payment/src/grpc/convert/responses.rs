@@ -1,9 +1,6 @@
 //! Payments, disputes and refunds as they are returned.
 
-use tercet_contracts::{
-    current::payment::v1::{self as pb, payment::State},
-    message,
-};
+use tercet_contracts::payment::v1::{self as pb, payment::State};
 
 use crate::{
     app::PaymentDetails,
@@ -11,11 +8,11 @@ use crate::{
     store::refunds::{PartialRefund, PartialRefundState},
 };
 
-pub fn payment(payment: Payment) -> pb::Payment {
+pub(crate) fn payment(payment: Payment) -> pb::Payment {
     // The reason is saved before the intent is cancelled, which may still fail.
     let is_undecided =
         matches!(payment.status, Status::Charging | Status::OutcomeUnknown) && !payment.is_reopened;
-    message!(pb::Payment {
+    pb::Payment {
         withdrawn_minor: Some(payment.balance().withdrawn()),
         payment_id: payment.id.to_string(),
         order_id: payment.order_id.to_string(),
@@ -41,10 +38,10 @@ pub fn payment(payment: Payment) -> pb::Payment {
         repaid_minor: payment.repaid_minor,
         disputed_minor: payment.disputed_minor,
         charged_back_minor: payment.charged_back_minor,
-    })
+    }
 }
 
-pub fn dispute_state(state: DisputeState) -> pb::dispute::State {
+pub(crate) fn dispute_state(state: DisputeState) -> pb::dispute::State {
     match state {
         DisputeState::Open => pb::dispute::State::Open,
         DisputeState::Won => pb::dispute::State::Won,
@@ -52,14 +49,14 @@ pub fn dispute_state(state: DisputeState) -> pb::dispute::State {
     }
 }
 
-pub fn dispute(dispute: Dispute) -> pb::Dispute {
-    message!(pb::Dispute {
+pub(crate) fn dispute(dispute: Dispute) -> pb::Dispute {
+    pb::Dispute {
         dispute_id: dispute.id,
         state: dispute_state(dispute.state).into(),
         amount_minor: dispute.amount.minor(),
         reason: dispute.reason.to_string(),
         create_time: Some(dispute.created_at.into()),
-    })
+    }
 }
 
 /// A call's detail up to the processor's own text, which can name the shop's account, key and balance.
@@ -69,35 +66,33 @@ fn without_message(detail: &str) -> &str {
 }
 
 /// Only an operator gets the processor's messages: a shop may pass the response on to its customer.
-pub fn details(details: PaymentDetails, is_operator: bool) -> pb::GetPaymentResponse {
+pub(crate) fn details(details: PaymentDetails, is_operator: bool) -> pb::GetPaymentResponse {
     let disputes = details.disputes.into_iter().map(dispute);
-    let calls = details.calls.into_iter().map(|call| {
-        message!(pb::GatewayCall {
-            operation: call.operation,
-            result: call.result,
-            detail: match call.detail.unwrap_or_default() {
-                detail if is_operator => detail,
-                detail => without_message(&detail).to_owned(),
-            },
-            request_id: call.request_id.unwrap_or_default(),
-            record_time: Some(call.recorded_at.into()),
-        })
+    let calls = details.calls.into_iter().map(|call| pb::GatewayCall {
+        operation: call.operation,
+        result: call.result,
+        detail: match call.detail.unwrap_or_default() {
+            detail if is_operator => detail,
+            detail => without_message(&detail).to_owned(),
+        },
+        request_id: call.request_id.unwrap_or_default(),
+        record_time: Some(call.recorded_at.into()),
     });
-    message!(pb::GetPaymentResponse {
+    pb::GetPaymentResponse {
         payment: Some(payment(details.payment)),
         disputes: disputes.collect(),
         gateway_calls: calls.collect(),
-    })
+    }
 }
 
-pub fn refund(refund: &PartialRefund) -> pb::Refund {
+pub(crate) fn refund(refund: &PartialRefund) -> pb::Refund {
     let state = match refund.state {
         PartialRefundState::Open => pb::refund::State::Open,
         PartialRefundState::Succeeded => pb::refund::State::Succeeded,
         PartialRefundState::Refused => pb::refund::State::Refused,
         PartialRefundState::Failed => pb::refund::State::Failed,
     };
-    message!(pb::Refund {
+    pb::Refund {
         refund_id: refund.id.to_string(),
         payment_id: refund.payment_id.to_string(),
         state: state.into(),
@@ -105,7 +100,7 @@ pub fn refund(refund: &PartialRefund) -> pb::Refund {
         currency: refund.amount.currency().to_string(),
         create_time: Some(refund.created_at.into()),
         update_time: Some(refund.updated_at.into()),
-    })
+    }
 }
 
 fn state_of(status: Status) -> State {

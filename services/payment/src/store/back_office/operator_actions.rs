@@ -9,14 +9,14 @@ use crate::{
 
 /// The action of an operator.
 #[derive(Debug, Clone, Copy)]
-pub enum Action {
+pub(crate) enum Action {
     Refund(RefundId),
     Reopen,
     Repayment,
 }
 
 /// Inserts `action`, in the transaction of the change.
-pub async fn record(
+pub(crate) async fn record(
     conn: &mut PgConnection,
     payment_id: PaymentId,
     kind: Action,

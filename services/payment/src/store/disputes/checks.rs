@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// Also returns the IDs of our refunds in any state.
-pub async fn load(
+pub(crate) async fn load(
     conn: &mut PgConnection,
     id: PaymentId,
 ) -> Result<(Recorded, Vec<RefundId>), StoreError> {
@@ -43,7 +43,7 @@ pub async fn load(
 }
 
 /// Saves the differences of the refunds.
-pub async fn save(conn: &mut PgConnection, found: &Differences) -> Result<(), StoreError> {
+pub(crate) async fn save(conn: &mut PgConnection, found: &Differences) -> Result<(), StoreError> {
     let refunds = &found.refunds;
     sqlx::query(
         "WITH failed AS (

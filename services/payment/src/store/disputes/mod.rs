@@ -14,17 +14,17 @@ use crate::{
 
 /// A dispute, and whose it is.
 #[derive(Debug, Clone)]
-pub struct StoredDispute {
+pub(crate) struct StoredDispute {
     pub payment_id: PaymentId,
     pub order_id: OrderId,
     pub dispute: Dispute,
 }
 
 /// A position in the list: the dispute's time with its payment's ID, and its own ID.
-pub type Position = (TimePosition, String);
+pub(crate) type Position = (TimePosition, String);
 
 impl StoredDispute {
-    pub fn position(&self) -> Position {
+    pub(crate) fn position(&self) -> Position {
         let at = self.dispute.created_at;
         let id = self.payment_id.uuid();
         (TimePosition { at, id }, self.dispute.id.clone())
@@ -43,7 +43,7 @@ macro_rules! select {
 }
 
 /// Oldest first.
-pub async fn of_payment(
+pub(crate) async fn of_payment(
     conn: &mut PgConnection,
     id: PaymentId,
 ) -> Result<Vec<StoredDispute>, StoreError> {
@@ -55,7 +55,7 @@ pub async fn of_payment(
 }
 
 /// At most `limit` disputes after the position `after`, newest first.
-pub async fn list(
+pub(crate) async fn list(
     conn: &mut PgConnection,
     state: Option<DisputeState>,
     after: Option<&Position>,
@@ -97,7 +97,7 @@ fn stored(row: &PgRow) -> Result<StoredDispute, StoreError> {
 }
 
 /// Inserts or updates the dispute. The caller has locked the payment.
-pub async fn save(
+pub(crate) async fn save(
     conn: &mut PgConnection,
     payment_id: PaymentId,
     dispute: &Dispute,

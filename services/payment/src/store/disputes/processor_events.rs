@@ -16,14 +16,14 @@ const BATCH: u16 = 5_000;
 
 /// An event whose check is due.
 #[derive(Debug, Clone)]
-pub struct Claimed {
+pub(crate) struct Claimed {
     pub id: String,
     pub intent_id: String,
     pub payment_id: Option<PaymentId>,
 }
 
 /// Returns the number of those that are new.
-pub async fn insert_all(
+pub(crate) async fn insert_all(
     conn: &mut PgConnection,
     events: &[ProcessorEvent],
 ) -> Result<u64, StoreError> {
@@ -44,13 +44,13 @@ pub async fn insert_all(
 }
 
 /// The time of the newest event that polling has found.
-pub async fn cursor(conn: &mut PgConnection) -> Result<OffsetDateTime, StoreError> {
+pub(crate) async fn cursor(conn: &mut PgConnection) -> Result<OffsetDateTime, StoreError> {
     let cursor = sqlx::query_scalar("SELECT created_at FROM processor_event_cursor");
     Ok(cursor.fetch_one(conn).await?)
 }
 
 /// Inserts a complete list of events, and moves the cursor to its newest. Writes nothing if nothing is new.
-pub async fn insert_polled(
+pub(crate) async fn insert_polled(
     conn: &mut PgConnection,
     events: &[ProcessorEvent],
 ) -> Result<(), StoreError> {
@@ -70,7 +70,10 @@ pub(crate) const OLDEST_DUE: &str =
 
 /// Claims events by postponing them: two seconds at first, five minutes at most. So a check that fails or is
 /// interrupted is repeated. Two checks of one event do no harm.
-pub async fn claim_due(conn: &mut PgConnection, limit: i64) -> Result<Vec<Claimed>, StoreError> {
+pub(crate) async fn claim_due(
+    conn: &mut PgConnection,
+    limit: i64,
+) -> Result<Vec<Claimed>, StoreError> {
     let rows: Vec<(String, String, Option<Uuid>)> = sqlx::query_as(
         "WITH due AS MATERIALIZED (
              SELECT id AS due FROM processor_events WHERE next_attempt_at <= now()
@@ -94,7 +97,11 @@ pub async fn claim_due(conn: &mut PgConnection, limit: i64) -> Result<Vec<Claime
 }
 
 /// Saves that the event's payment was checked. Unless it `is_done`, it is claimed again.
-pub async fn finish(conn: &mut PgConnection, id: &str, is_done: bool) -> Result<(), StoreError> {
+pub(crate) async fn finish(
+    conn: &mut PgConnection,
+    id: &str,
+    is_done: bool,
+) -> Result<(), StoreError> {
     sqlx::query(
         "UPDATE processor_events
             SET checked_at = now(), next_attempt_at = CASE WHEN NOT $2 THEN next_attempt_at END
@@ -108,7 +115,7 @@ pub async fn finish(conn: &mut PgConnection, id: &str, is_done: bool) -> Result<
 }
 
 /// Deletes a batch of events that are done and older than `keep`. `true`: there may be more.
-pub async fn purge(conn: &mut PgConnection, keep: Duration) -> Result<bool, StoreError> {
+pub(crate) async fn purge(conn: &mut PgConnection, keep: Duration) -> Result<bool, StoreError> {
     let deleted = sqlx::query(
         "DELETE FROM processor_events WHERE ctid = ANY (ARRAY(
              SELECT ctid FROM processor_events
@@ -123,7 +130,7 @@ pub async fn purge(conn: &mut PgConnection, keep: Duration) -> Result<bool, Stor
 }
 
 /// For how long the oldest open event has had no check that succeeded; zero if there is none.
-pub async fn oldest_unchecked_seconds(conn: &mut PgConnection) -> Result<f64, StoreError> {
+pub(crate) async fn oldest_unchecked_seconds(conn: &mut PgConnection) -> Result<f64, StoreError> {
     Ok(sqlx::query_scalar(
         "SELECT coalesce(extract(epoch FROM now() - min(coalesce(checked_at, received_at))), 0)::float8
            FROM processor_events WHERE next_attempt_at IS NOT NULL",
@@ -133,7 +140,7 @@ pub async fn oldest_unchecked_seconds(conn: &mut PgConnection) -> Result<f64, St
 }
 
 /// Whether an event of this type waits for its first check of the payment.
-pub async fn is_unchecked(
+pub(crate) async fn is_unchecked(
     conn: &mut PgConnection,
     payment_id: PaymentId,
     event_type: &str,

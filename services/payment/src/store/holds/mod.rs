@@ -9,7 +9,7 @@ use crate::{
 };
 
 /// Stores the commands that capture these locked payments.
-pub async fn save_captures(
+pub(crate) async fn save_captures(
     conn: &mut PgConnection,
     captures: &[(PaymentId, CommandRef)],
 ) -> Result<(), StoreError> {
@@ -27,7 +27,10 @@ pub async fn save_captures(
 }
 
 /// Makes those of these payments due that wait for a challenge. Returns whether there was one.
-pub async fn make_due(conn: &mut PgConnection, ids: &[PaymentId]) -> Result<bool, StoreError> {
+pub(crate) async fn make_due(
+    conn: &mut PgConnection,
+    ids: &[PaymentId],
+) -> Result<bool, StoreError> {
     let due = sqlx::query(
         "UPDATE payments SET next_attempt_at = least(next_attempt_at, now())
           WHERE payment_id = ANY (ARRAY(
@@ -75,7 +78,7 @@ pub(crate) async fn begin_poll(
 }
 
 /// The open holds by their stage, for those in which they wait.
-pub async fn count(conn: &mut PgConnection) -> Result<Vec<(String, f64)>, StoreError> {
+pub(crate) async fn count(conn: &mut PgConnection) -> Result<Vec<(String, f64)>, StoreError> {
     let counts = sqlx::query_as(
         "SELECT stage, count(hold)::float8 FROM unnest(ARRAY['CHALLENGED', 'HELD']) AS stage
            LEFT JOIN payments ON hold = stage AND next_attempt_at IS NOT NULL GROUP BY stage",

@@ -30,14 +30,14 @@ const CHALLENGE_ATTEMPTS_MAX: i32 = 12;
 
 /// The process that works on a payment, and for how long no other may.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Lease {
+pub(crate) struct Lease {
     pub owner: String,
     pub length: Duration,
 }
 
 /// Makes open work due now. A locked row is skipped, as a worker has it: waiting for that worker while
 /// holding a command guard that it needs would be a deadlock.
-pub async fn retry_now(conn: &mut PgConnection, id: PaymentId) -> Result<(), StoreError> {
+pub(crate) async fn retry_now(conn: &mut PgConnection, id: PaymentId) -> Result<(), StoreError> {
     let sql = "UPDATE payments SET next_attempt_at = now()
           WHERE payment_id = (SELECT payment_id FROM payments
                                WHERE payment_id = $1 AND next_attempt_at > now()
@@ -82,7 +82,7 @@ pub(crate) async fn resume(
 
 /// The work that an open payment has at the processor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Phase {
+pub(crate) enum Phase {
     /// To capture the money, or to prevent that.
     Charge,
     Refund,
@@ -104,7 +104,7 @@ pub(crate) const OLDEST_DUE: &str =
 /// Leases open payments that are due and not leased, including those of a process that died. Rows that
 /// another worker is claiming are skipped. A row that cannot be read is logged, and claimed again after a minute.
 /// With a `phase`, only its payments.
-pub async fn claim_due(
+pub(crate) async fn claim_due(
     conn: &mut PgConnection,
     lease: &Lease,
     phase: Option<Phase>,
@@ -175,7 +175,7 @@ pub(crate) async fn release_first_claims(
 }
 
 /// Renews the lease of this claim. `false`: another worker has the payment, or it is closed.
-pub async fn renew_lease(
+pub(crate) async fn renew_lease(
     conn: &mut PgConnection,
     id: PaymentId,
     attempts: i32,

@@ -16,7 +16,7 @@ use crate::{
 
 /// A payment with the data that its worker needs.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Record {
+pub(crate) struct Record {
     pub payment: Payment,
     /// `None` for a tombstone.
     pub payment_method: Option<PaymentMethod>,

@@ -48,7 +48,7 @@ const UPDATE: &str = concat!(
 
 /// A decided change of a payment.
 #[derive(Debug, Clone, Copy)]
-pub struct Change<'a> {
+pub(crate) struct Change<'a> {
     /// The status that the decision was based on.
     pub from: Status,
     pub after: &'a Payment,
@@ -80,7 +80,7 @@ impl Change<'_> {
 }
 
 /// [`update_all`] for one payment.
-pub async fn update(
+pub(crate) async fn update(
     conn: &mut PgConnection,
     change: Change<'_>,
     lease: &Lease,
@@ -90,7 +90,7 @@ pub async fn update(
 }
 
 /// [`update_in`] with a statement of its own. Returns the payments in the same order.
-pub async fn update_all(
+pub(crate) async fn update_all(
     conn: &mut PgConnection,
     changes: &[Change<'_>],
     lease: &Lease,
@@ -111,7 +111,7 @@ pub async fn update_all(
 
 /// Saves changes of different payments whose transitions are allowed. The condition on the status is a second
 /// safeguard beside the row lock: two workers cannot both make one transition.
-pub fn update_in(
+pub(crate) fn update_in(
     statement: &mut Statement,
     changes: &[Change<'_>],
     lease: &Lease,
@@ -170,7 +170,7 @@ pub fn update_in(
 
 /// Saves a change that no worker made. The lease stays, and an open refund becomes due: what prevented it may
 /// have ended.
-pub async fn update_amounts(
+pub(crate) async fn update_amounts(
     conn: &mut PgConnection,
     from: Status,
     after: &Payment,

@@ -2,11 +2,8 @@
 
 use tercet_contracts::{
     command::command_id,
-    current::{
-        payment::v1::{ChargePaymentRequest, RefundPaymentRequest},
-        saga::v1::{CommandContext, Direction},
-    },
-    message,
+    payment::v1::{ChargePaymentRequest, RefundPaymentRequest},
+    saga::v1::{CommandContext, Direction},
 };
 use tercet_grpc_status::is_transient;
 use tercet_testbed::retry_transient;
@@ -36,22 +33,23 @@ pub(crate) fn context(saga: Saga, direction: Direction) -> CommandContext {
 }
 
 pub(crate) fn charge(saga: Saga, card: &str) -> ChargePaymentRequest {
-    message!(ChargePaymentRequest {
+    ChargePaymentRequest {
         context: Some(context(saga, Direction::Forward)),
         payment_id: saga.payment.to_string(),
         order_id: saga.order.to_string(),
         amount_minor: AMOUNT,
         currency: "EUR".to_owned(),
         payment_method: card.to_owned(),
-    })
+        ..Default::default()
+    }
 }
 
 pub(crate) fn refund(saga: Saga) -> RefundPaymentRequest {
-    message!(RefundPaymentRequest {
+    RefundPaymentRequest {
         context: Some(context(saga, Direction::Backward)),
         payment_id: saga.payment.to_string(),
         order_id: saga.order.to_string(),
         amount_minor: AMOUNT,
         currency: "EUR".to_owned(),
-    })
+    }
 }

@@ -6,7 +6,7 @@ use tercet_client::{
     timeline::resend_count,
     view::{SagaLogView, SagaView, figure, timestamp},
 };
-use tercet_contracts::current::{payment::v1::GatewayCall, saga::v1::saga::Status};
+use tercet_contracts::{payment::v1::GatewayCall, saga::v1::saga::Status};
 use tercet_order_model::saga::steps::CHALLENGE_OPEN;
 use tercet_payment_model::{CallFailure, SHOWN_CALLS_MAX};
 use tercet_saga::{CALL_QUEUED, DECISION, DELAY, Entry, STEP_SKIPPED, Wait};

@@ -1,7 +1,4 @@
-use tercet_contracts::{
-    message,
-    saga::v1::{Saga, SagaLogEntry, saga::Status},
-};
+use tercet_contracts::saga::v1::{Saga, SagaLogEntry, saga::Status};
 
 use super::*;
 
@@ -60,12 +57,11 @@ fn each_lane_has_its_durations_and_retries() {
         })
     });
     // The last one belongs to another saga.
-    let calls = [1_000, 1_600, 9_000].map(|ms| {
-        message!(GatewayCall {
-            operation: "CONFIRM".to_owned(),
-            result: "TIMED_OUT".to_owned(),
-            record_time: Some(at(ms).into()),
-        })
+    let calls = [1_000, 1_600, 9_000].map(|ms| GatewayCall {
+        operation: "CONFIRM".to_owned(),
+        result: "TIMED_OUT".to_owned(),
+        record_time: Some(at(ms).into()),
+        ..Default::default()
     });
     let bar = |label, x: f64, width: f64, retries: &[f64], tone| json!([{ "label": label, "parts": [{ "from": x, "to": x + width, "tone": tone }], "retries": retries }]);
     assert_eq!(
@@ -110,12 +106,11 @@ fn time_at_the_bank_is_no_work_and_its_polls_are_no_retries() {
             ..SagaLogEntry::default()
         })
     });
-    let calls = [3_000, 6_000, 9_000].map(|ms| {
-        message!(GatewayCall {
-            operation: "RETRIEVE_INTENT".to_owned(),
-            result: "REQUIRES_ACTION".to_owned(),
-            record_time: Some(at(ms).into()),
-        })
+    let calls = [3_000, 6_000, 9_000].map(|ms| GatewayCall {
+        operation: "RETRIEVE_INTENT".to_owned(),
+        result: "REQUIRES_ACTION".to_owned(),
+        record_time: Some(at(ms).into()),
+        ..Default::default()
     });
     let picture = of(
         &saga,

@@ -1,7 +1,7 @@
 use anyhow::{Context as _, ensure};
 use futures::FutureExt as _;
-use tercet_client::view::WholeOrderView;
-use tercet_contracts::{current::order::v1 as pb, message};
+use tercet_client::view::OrderView;
+use tercet_contracts::order::v1 as pb;
 use tokio_stream::StreamExt as _;
 
 use super::{GREEN_TEA, MUG, Outcome, Scenario};
@@ -30,15 +30,15 @@ async fn scenario(run: &ScenarioRun<'_>) -> anyhow::Result<Outcome> {
 
 /// Watches the order until the server ends the stream, as it must for a finished order. A broken stream is
 /// opened again.
-async fn watch(run: &ScenarioRun<'_>, order_id: &str) -> anyhow::Result<WholeOrderView> {
+async fn watch(run: &ScenarioRun<'_>, order_id: &str) -> anyhow::Result<OrderView> {
     let watched = retry(async || watch_once(run, order_id).await).await;
     watched.context("WatchOrder")
 }
 
-async fn watch_once(run: &ScenarioRun<'_>, order_id: &str) -> anyhow::Result<WholeOrderView> {
-    let message = message!(pb::WatchOrderRequest {
+async fn watch_once(run: &ScenarioRun<'_>, order_id: &str) -> anyhow::Result<OrderView> {
+    let message = pb::WatchOrderRequest {
         order_id: order_id.to_owned(),
-    });
+    };
     let mut orders = run
         .clients()
         .orders(OrderService::LongReservation)
@@ -46,7 +46,7 @@ async fn watch_once(run: &ScenarioRun<'_>, order_id: &str) -> anyhow::Result<Who
     let mut changes = orders.watch_order(message).await?.into_inner();
     let mut last = None;
     while let Some(change) = changes.next().await {
-        last = change?.order.map(WholeOrderView::from);
+        last = change?.order.map(OrderView::from);
     }
     last.context("the stream had no order")
 }

@@ -5,7 +5,7 @@ use futures::FutureExt as _;
 use sqlx::{Connection as _, PgConnection};
 use tercet_client::{
     timeline::{Moment, Who},
-    view::{WholeOrderView, short_type},
+    view::{OrderView, short_type},
 };
 use tercet_inspect::records;
 use tercet_model::outbox::Event;
@@ -117,7 +117,7 @@ async fn scenario(run: &ScenarioRun<'_>) -> anyhow::Result<Outcome> {
 
 async fn outbox_row(
     payments: &mut PgConnection,
-    order: &WholeOrderView,
+    order: &OrderView,
 ) -> anyhow::Result<Option<Event>> {
     let events: Vec<Event> = records::of(payments, order.payment_id.parse()?).await?;
     Ok(events.into_iter().next())

@@ -15,7 +15,7 @@ mod returned;
 mod shipped;
 
 use futures::future::LocalBoxFuture;
-use tercet_client::view::{MissingView, WholeOrderView};
+use tercet_client::view::{MissingView, OrderView};
 
 use super::{Check, ending::Ending, scenario_run::ScenarioRun};
 
@@ -34,14 +34,14 @@ pub(super) struct Scenario {
 /// A finished order, and how it must have finished.
 #[derive(Debug)]
 pub(super) struct Outcome {
-    pub(super) order: WholeOrderView,
+    pub(super) order: OrderView,
     pub(super) ending: Ending,
     /// Additional checks of this scenario.
     pub(super) checks: Vec<Check>,
 }
 
 impl Outcome {
-    fn new(order: WholeOrderView, ending: Ending) -> Self {
+    fn new(order: OrderView, ending: Ending) -> Self {
         Self {
             order,
             ending,
@@ -90,7 +90,7 @@ const TEAPOT: &str = "TEAPOT-CLAY";
 const SCALE: &str = "SCALE-POCKET";
 
 /// Checks which stock is reported as missing.
-fn check_missing(order: &WholeOrderView, sku: &str, requested: i64, available: i64) -> Check {
+fn check_missing(order: &OrderView, sku: &str, requested: i64, available: i64) -> Check {
     let expected = MissingView {
         sku: sku.to_owned(),
         requested,

@@ -1,9 +1,6 @@
 use futures::FutureExt as _;
 use tercet_client::{timeline::Who, view::money};
-use tercet_contracts::{
-    current::order::v1::{self as pb, order_return::State},
-    message,
-};
+use tercet_contracts::order::v1::{self as pb, order_return::State};
 use tercet_testbed::until;
 
 use super::{MUG, Outcome, Scenario};
@@ -29,10 +26,11 @@ async fn scenario(run: &ScenarioRun<'_>) -> anyhow::Result<Outcome> {
     let remote = run.clients().orders(OrderService::LongReservation);
     let orders = || remote.order_service();
 
-    let claim = message!(pb::ClaimOrderRequest {
+    let claim = pb::ClaimOrderRequest {
         order_id: id.clone(),
-        packer: "demo".to_owned()
-    });
+        packer: "demo".to_owned(),
+        ..Default::default()
+    };
     retry(async || Ok(orders().claim_order(remote.request(claim.clone())).await?)).await?;
     let refusal = run.cancel(&id).await.err();
     let refusal = refusal.and_then(|it| Some(remote.failure("CancelOrder", it.downcast_ref()?)));
@@ -41,10 +39,11 @@ async fn scenario(run: &ScenarioRun<'_>) -> anyhow::Result<Outcome> {
     run.record(Who::Client, &format!("the cancel is {cancel}"))
         .await?;
 
-    let parcel = message!(pb::ReportShipmentRequest {
+    let parcel = pb::ReportShipmentRequest {
         order_id: id.clone(),
-        tracking_number: "JD0146".to_owned()
-    });
+        tracking_number: "JD0146".to_owned(),
+        ..Default::default()
+    };
     retry(async || {
         Ok(orders()
             .report_shipment(remote.request(parcel.clone()))
@@ -52,15 +51,16 @@ async fn scenario(run: &ScenarioRun<'_>) -> anyhow::Result<Outcome> {
     })
     .await?;
 
-    let mug = message!(pb::Units {
+    let mug = pb::Units {
         sku: MUG.to_owned(),
-        quantity: 1
-    });
-    let broken = message!(pb::ReturnLinesRequest {
+        quantity: 1,
+    };
+    let broken = pb::ReturnLinesRequest {
         order_id: id.clone(),
         lines: vec![mug],
-        unsellable: true
-    });
+        unsellable: true,
+        ..Default::default()
+    };
     let taken = until("the return has ended", FINISHED_WITHIN, async || {
         let answer = retry(async || {
             Ok(orders()

@@ -421,9 +421,11 @@ fn amount_of_a_return_must_be_paid_or_owed() {
     let findings = |change: fn(&mut Payment)| {
         let mut evidence = sound();
         change(payment(&mut evidence, CONFIRMED));
-        let mut unpaid = Return::default();
-        unpaid.amount_minor = 200;
-        unpaid.refunded_minor = Some(0);
+        let unpaid = Return {
+            amount_minor: 200,
+            refunded_minor: Some(0),
+            ..Return::default()
+        };
         let mut sales = Sales::default();
         let after = sales.orders.entry(order_id(CONFIRMED)).or_default();
         after.returns.push(unpaid);

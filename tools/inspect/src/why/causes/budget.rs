@@ -34,10 +34,7 @@ impl Live<'_> {
                 Duration::from_secs(it.default_seconds.into()),
                 format!("the default of {}", it.variable),
             ),
-            None => (
-                Timing::default().budget_default,
-                "it has no setting".to_owned(),
-            ),
+            None => (Timing::DEFAULT_BUDGET, "it has no setting".to_owned()),
         };
         let since = self.saga.step_since;
         let end = moment(When {

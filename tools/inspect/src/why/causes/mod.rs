@@ -59,7 +59,7 @@ const RULES: [fn(&Facts) -> Option<Finding>; 17] = [
 ];
 
 /// Says why.
-pub fn diagnose(facts: &Facts) -> Diagnosis {
+pub(crate) fn diagnose(facts: &Facts) -> Diagnosis {
     let mut findings = RULES.iter().filter_map(|rule| rule(facts));
     let first = findings
         .next()

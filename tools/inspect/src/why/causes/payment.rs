@@ -7,7 +7,7 @@ use tercet_client::{
     view::{money, span},
 };
 use tercet_payment_model::{
-    ApiOperation, CallFailure, GATEWAY_CHECK, PartialRefundState, Permission, Status,
+    CallFailure, GATEWAY_CHECK, Operation, PartialRefundState, Permission, Status,
     recovery::MAY_BE_REPAID,
 };
 
@@ -25,18 +25,18 @@ const SLOW: Duration = Duration::from_secs(5);
 
 const PACED: &str = "it waits for its turn under the card processor's rate limit";
 
-const CHARGE: [ApiOperation; 6] = [
-    ApiOperation::CreateIntent,
-    ApiOperation::Confirm,
-    ApiOperation::Capture,
-    ApiOperation::Cancel,
-    ApiOperation::RetrieveIntent,
-    ApiOperation::FindIntents,
+const CHARGE: [Operation; 6] = [
+    Operation::CreateIntent,
+    Operation::Confirm,
+    Operation::Capture,
+    Operation::Cancel,
+    Operation::RetrieveIntent,
+    Operation::FindIntents,
 ];
-const REFUND: [ApiOperation; 3] = [
-    ApiOperation::Refund,
-    ApiOperation::ListRefunds,
-    ApiOperation::ListDisputes,
+const REFUND: [Operation; 3] = [
+    Operation::Refund,
+    Operation::ListRefunds,
+    Operation::ListDisputes,
 ];
 
 /// A charge or a refund that is open, and that the latest call did not settle.
@@ -62,7 +62,7 @@ pub(super) fn open(facts: &Facts) -> Option<Finding> {
         return None;
     }
     let payment = facts.payment()?;
-    let operations: &[ApiOperation] = match payment.state() {
+    let operations: &[Operation] = match payment.state() {
         Some(Status::Charging | Status::OutcomeUnknown) => &CHARGE,
         Some(Status::Refunding) => &REFUND,
         _ if refund.is_some() => &REFUND,
@@ -134,7 +134,7 @@ fn explain(mut finding: Finding, payment: &Payment, failed: Option<&GatewayCall>
     finding.advise(key_advice.unwrap_or_else(|| advice(cause).to_owned()))
 }
 
-fn latest_failure<'a>(facts: &'a Facts, operations: &[ApiOperation]) -> Option<&'a GatewayCall> {
+fn latest_failure<'a>(facts: &'a Facts, operations: &[Operation]) -> Option<&'a GatewayCall> {
     let rows = facts.rows(Service::Payment)?;
     let calls = rows.calls.iter().rev();
     let mut calls = calls.filter(|call| {
@@ -284,7 +284,7 @@ fn cause_of(call: &GatewayCall) -> (Cause, String) {
         Some(CallFailure::Unknown) if http_status(call) == Some(404) => {
             (Cause::GatewayError, "did not find the object of the last")
         }
-        Some(CallFailure::Refused) if call.api_operation() == Some(ApiOperation::Refund) => {
+        Some(CallFailure::Refused) if call.api_operation() == Some(Operation::Refund) => {
             (Cause::RefundRefused, "refuses the")
         }
         Some(CallFailure::Refused) => (Cause::GatewayError, "refuses the"),

@@ -189,7 +189,7 @@ pub(super) fn no_ack(facts: &Facts) -> Option<Finding> {
             .next(live.timeout())
             .next(format!(
                 "the same happens earlier, after {} sends in a row without an ack",
-                Timing::default().attempts_max
+                Timing::DEFAULT_ATTEMPTS_MAX
             ))
             .advise(format!(
                 "search the log of {program} for {command}{restored}"

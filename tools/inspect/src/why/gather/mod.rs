@@ -27,7 +27,7 @@ use crate::{connect::ANSWER_WITHIN, endpoints::Endpoints, health::Parts, models:
 type Beside = (Option<Tombstone>, Option<tercet_order_model::rows::Sold>);
 
 /// Nothing is waited for beyond this: the card processor's answer, a connection, and three steps.
-pub const READ_WITHIN: Duration =
+pub(crate) const READ_WITHIN: Duration =
     Duration::from_secs(2 * ANSWER_WITHIN.as_secs() + 3 * STEP_WITHIN.as_secs());
 
 /// Reads everything about the id that `text` is.

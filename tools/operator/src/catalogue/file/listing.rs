@@ -3,10 +3,7 @@
 use std::collections::HashMap;
 
 use serde::{Deserialize, Serialize};
-use tercet_contracts::{
-    catalogue::{ON_HAND_MAX, SKU_LENGTH_MAX, is_sku, parse_name},
-    current::catalogue::v1::Product,
-};
+use tercet_contracts::catalogue::{ON_HAND_MAX, SKU_LENGTH_MAX, is_sku, parse_name, v1::Product};
 use tercet_money::{Currency, Money, card};
 use tercet_reconcile::sorter::Keyed;
 use tercet_spreadsheet::{Cell, Numbers, Problem};

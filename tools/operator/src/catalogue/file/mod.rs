@@ -23,7 +23,7 @@ use std::{
 };
 
 use clap::Args;
-use tercet_contracts::current::catalogue::v1::Product;
+use tercet_contracts::catalogue::v1::Product;
 use tercet_money::Currency;
 use tercet_spreadsheet::{Cell, Decimal, Encoding, Numbers, Problem, Record};
 

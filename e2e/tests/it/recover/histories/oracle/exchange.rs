@@ -1,7 +1,7 @@
 //! The rules for an order together with its replacements.
 
 use tercet_client::view::money;
-use tercet_contracts::current::order::v1::order::State;
+use tercet_contracts::order::v1::order::State;
 
 use super::{
     super::world::{Replacement, STOCK, World},

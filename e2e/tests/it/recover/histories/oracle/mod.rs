@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 use tercet_contracts::{
-    current::order::v1::{self as pb, order::State, order_return},
+    order::v1::{self as pb, order::State, order_return},
     payment::v1::Payment,
 };
 use tercet_inspect::records::Account;

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use tercet_contracts::{
-    current::order::v1::{self as pb, order::State, order_return},
+    order::v1::{self as pb, order::State, order_return},
     payment::v1::payment,
 };
 

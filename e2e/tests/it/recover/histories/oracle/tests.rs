@@ -1,10 +1,7 @@
 //! The rules, on an order of three units that has shipped two and got one back.
 
 use serde_json::{Value, json};
-use tercet_contracts::{
-    current::order::v1::{self as pb, order::State},
-    message,
-};
+use tercet_contracts::order::v1::{self as pb, order::State};
 use tercet_inspect::records::{Charge, Dispute, GatewayRefund};
 
 use super::{
@@ -36,17 +33,19 @@ fn broken_after(change: fn(&mut World, &mut Seen)) -> Vec<Rule> {
         }],
         ..World::default()
     };
-    let taken = message!(pb::OrderReturn {
+    let taken = pb::OrderReturn {
         return_id: "return".to_owned(),
-        state: pb::order_return::State::Completed.into()
-    });
+        state: pb::order_return::State::Completed.into(),
+        ..Default::default()
+    };
     let mut returned = event("OrderReturned");
     returned["data"]["orderReturn"] = json!({ "returnId": "return" });
     let mut seen = Seen {
-        order: Some(message!(pb::Order {
+        order: Some(pb::Order {
             state: State::Confirmed.into(),
-            returns: vec![taken]
-        })),
+            returns: vec![taken],
+            ..Default::default()
+        }),
         stock: [(STOCK - 2, 0), (STOCK, 0)],
         listed: [1, 0],
         events: vec![event("OrderPlaced"), event("OrderConfirmed"), returned],

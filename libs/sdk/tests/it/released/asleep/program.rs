@@ -4,7 +4,8 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use serde::{Deserialize, Serialize};
 use tercet_sdk::{
-    Action, Call, Command, Config, Local, Outcome, Reply, Result, Saga, Service, Step, Undo, sqlx,
+    Action, Call, Config, Local, Outcome, Result, Saga, Service, Step, sqlx,
+    untyped::{Command, Reply, Undo},
 };
 
 const DAY: Duration = Duration::from_hours(24);

@@ -1,7 +1,10 @@
 //! The saga's steps. Those that can be undone come first, then the pivot, which cannot.
 
 use serde::{Deserialize, Serialize};
-use tercet_sdk::{Command, Reply, Saga, Sql, Step, Value, json};
+use tercet_sdk::{
+    Saga, Step, Value, json,
+    untyped::{Command, Reply, Sql},
+};
 
 /// What the commands are made of. It is saved with the saga.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

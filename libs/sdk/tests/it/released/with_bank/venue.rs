@@ -1,7 +1,7 @@
 //! The participant. Each handler takes effect once, however often its command arrives.
 
 use serde::Deserialize;
-use tercet_sdk::{Call, Config, Outside, OutsideCall, Reply, Result, Service, Uuid, sqlx};
+use tercet_sdk::{Call, Config, Outside, OutsideCall, Result, Service, Uuid, sqlx, untyped::Reply};
 
 use crate::bank;
 

@@ -10,7 +10,7 @@ use tercet_saga_postgres::admin::{self, SagaView, Selection, Sort};
 use tercet_service_kit::page_token::TimePosition;
 use uuid::Uuid;
 
-use crate::layers::{
+use crate::{
     app::{App, split_page},
     domain::Refusal,
     error::{BulkJobError, Error},

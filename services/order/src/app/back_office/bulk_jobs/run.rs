@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
 use super::summary;
-use crate::layers::{
+use crate::{
     app::{App, back_office::sagas::intervene},
     domain::Refusal,
     error::Error,

@@ -7,7 +7,7 @@ use sqlx::PgConnection;
 use tercet_admin::OperatorAction;
 use tercet_crash_point::commit;
 
-use crate::layers::{
+use crate::{
     app::App,
     domain::back_office::catalogue::{Edit, Edited, Refusal},
     error::Error,

@@ -1,6 +1,6 @@
 //! Read products, including retired ones.
 
-use crate::layers::{
+use crate::{
     app::{App, ListProducts, split_page},
     domain::{Sku, back_office::catalogue::Entry},
     error::Error,

@@ -12,7 +12,7 @@ use tercet_telemetry::metrics::definitions::{ORDER_HISTORY_EVENTS, ORDER_HISTORY
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
-use crate::layers::{
+use crate::{
     domain::back_office::history::admit,
     error::BoxError,
     gateway::back_office::history::{Batch, Batches, Offsets, TopicReader},

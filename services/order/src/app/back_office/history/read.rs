@@ -3,7 +3,7 @@
 use tercet_crash_point::durable;
 use time::OffsetDateTime;
 
-use crate::layers::{
+use crate::{
     app::App,
     domain::{OrderId, Remark, back_office::history::History},
     error::Error,

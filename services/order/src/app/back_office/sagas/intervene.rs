@@ -9,14 +9,14 @@ use tercet_saga_postgres::{
 };
 use uuid::Uuid;
 
-use crate::layers::{
+use crate::{
     app::App,
     domain::{CancelReason, Refusal, Remark},
     error::{Error, SagaError},
 };
 
 #[derive(Clone, Debug)]
-pub struct Intervene {
+pub(crate) struct Intervene {
     pub saga_id: Uuid,
     pub operation: Operation,
     pub actor: Remark,
@@ -26,7 +26,7 @@ pub struct Intervene {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Operation {
+pub(crate) enum Operation {
     Retry,
     TurnBack,
     Close(OrderEnd),
@@ -34,7 +34,7 @@ pub enum Operation {
 
 /// The state that an order gets when its saga is closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum OrderEnd {
+pub(crate) enum OrderEnd {
     Confirmed,
     Cancelled,
 }

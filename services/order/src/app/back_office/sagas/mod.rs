@@ -2,4 +2,4 @@
 
 pub(crate) mod intervene;
 
-pub use intervene::{Intervene, Operation, OrderEnd};
+pub(crate) use intervene::{Intervene, Operation, OrderEnd};

@@ -7,7 +7,7 @@ use tercet_inbox::{BoxError, Envelope, HandleError, Handled, Handler, Seen};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use super::Webhooks;
-use crate::layers::{
+use crate::{
     gateway::back_office::webhooks::is_order_event,
     store::back_office::webhooks::{self as store, CONSUMER, Event},
 };

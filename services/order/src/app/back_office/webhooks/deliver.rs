@@ -19,7 +19,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use super::Webhooks;
-use crate::layers::{
+use crate::{
     gateway::back_office::webhooks::{
         Endpoint, TIMEOUT,
         failure::{Effect, Failure},

@@ -14,7 +14,7 @@ use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use tokio_util::sync::CancellationToken;
 
 use super::Webhooks;
-use crate::layers::store::back_office::webhooks::check::{self, Missed, TRANSIT_MAX};
+use crate::store::back_office::webhooks::check::{self, Missed, TRANSIT_MAX};
 
 const CHECK_EVERY: Duration = Duration::from_secs(5);
 

@@ -18,7 +18,7 @@ use tercet_telemetry::metrics::definitions::WEBHOOK_UNDELIVERED_OLDEST;
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
-use crate::layers::{
+use crate::{
     app::split_page,
     error::Error,
     gateway::back_office::webhooks::Endpoint,

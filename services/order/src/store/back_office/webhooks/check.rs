@@ -93,7 +93,7 @@ mod tests {
     use tercet_testbed::postgres::{TestDatabase, rows_read};
 
     use super::*;
-    use crate::{MIGRATOR, layers::store::back_office::webhooks::register};
+    use crate::{MIGRATOR, store::back_office::webhooks::register};
 
     /// 2,500 published events, of which the consumer has got all but 1,500 and 2,400.
     const EVENTS: &str = "

@@ -6,8 +6,8 @@ use sqlx::{Executor as _, PgPool, postgres::PgPoolOptions};
 use tercet_order_model::webhooks::endpoint_states;
 use tercet_testbed::postgres::{TestDatabase, rows_read, waits_for_a_lock};
 
-use crate::layers::store::back_office::webhooks::{self as store, CHUNK, Delivery, Resend};
-use crate::{MIGRATOR, layers::gateway::back_office::webhooks::failure::Failure};
+use crate::store::back_office::webhooks::{self as store, CHUNK, Delivery, Resend};
+use crate::{MIGRATOR, gateway::back_office::webhooks::failure::Failure};
 
 const HOUR: Duration = Duration::from_hours(1);
 

@@ -10,12 +10,12 @@ use super::{
     unavailable, undecided,
 };
 use crate::{
-    domain::{ApiOperation, ChargeOutcome, HOLD_CANCELED, Hold, HoldStage, PaymentId, Reason},
-    gateway::{CardProcessor, HoldCall, HoldState, IntentId, ProcessorFailure},
+    domain::{ChargeOutcome, HOLD_CANCELED, Hold, HoldStage, Operation, PaymentId, Reason},
+    gateway::{Failure, Gateway, HoldCall, HoldState, IntentId},
     store::payments::Record,
 };
 
-impl<G: CardProcessor> Attempt<G> {
+impl<G: Gateway> Attempt<G> {
     pub(in crate::app) async fn hold(&mut self, record: &Record, hold: &Hold) -> AttemptResult {
         self.try_hold(record, hold)
             .await
@@ -86,12 +86,12 @@ impl<G: CardProcessor> Attempt<G> {
             );
             match failure {
                 _ if !is_unchanged => return Ok(state),
-                ProcessorFailure::Refused { .. } if is_capture => {
+                Failure::Refused { .. } if is_capture => {
                     return Ok(HoldState::Declined(Reason::from_code("CAPTURE_REFUSED")));
                 }
-                ProcessorFailure::Refused { reason, .. } => return Ok(HoldState::Declined(reason)),
+                Failure::Refused { reason, .. } => return Ok(HoldState::Declined(reason)),
                 _ if failure.is_stored_error() => {}
-                ProcessorFailure::Unknown { .. } => return Err(unavailable(&failure)),
+                Failure::Unknown { .. } => return Err(unavailable(&failure)),
             }
         }
         // No key is left, and no saga may give up its pivot. The cancel decides.
@@ -108,7 +108,7 @@ impl<G: CardProcessor> Attempt<G> {
         intent: &IntentId,
         id: PaymentId,
         call: HoldCall<'_>,
-    ) -> Result<HoldState, ProcessorFailure> {
+    ) -> Result<HoldState, Failure> {
         let gateway = Arc::clone(&self.gateway);
         let sent = async {
             let sent = gateway.call_hold(intent, id, call);
@@ -121,9 +121,9 @@ impl<G: CardProcessor> Attempt<G> {
             }
         };
         let operation = match call {
-            HoldCall::Confirm { .. } | HoldCall::ConfirmToken { .. } => ApiOperation::Confirm,
-            HoldCall::Capture { .. } => ApiOperation::Capture,
-            HoldCall::Retrieve => ApiOperation::RetrieveIntent,
+            HoldCall::Confirm { .. } | HoldCall::ConfirmToken { .. } => Operation::Confirm,
+            HoldCall::Capture { .. } => Operation::Capture,
+            HoldCall::Retrieve => Operation::RetrieveIntent,
         };
         let answer;
         (answer, self.charge_id) = self.calls.log_charge(operation, sent, describe).await;

@@ -6,14 +6,14 @@ use super::{
     HttpProcessor,
     answer::{failure, parse, wrong_object},
 };
-use crate::gateway::{disputes::events::is_id, errors, port::ProcessorFailure, wire};
+use crate::gateway::{disputes::events::is_id, errors, port::Failure, wire};
 
 /// The processor's ID of a refund is stored only if the refund failed or Tercet did not request it.
 impl ExternalIds for HttpProcessor {
-    type Error = ProcessorFailure;
+    type Error = Failure;
 
     /// Returns the ID of the refund's payment, or else of its intent.
-    async fn translate(&self, id: &str) -> Result<Option<String>, ProcessorFailure> {
+    async fn translate(&self, id: &str) -> Result<Option<String>, Failure> {
         if !is_id(id, "re_") {
             return Ok(None);
         }

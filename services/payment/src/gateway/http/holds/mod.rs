@@ -11,7 +11,7 @@ use crate::{
         client::{Answer, HttpClient, NO_FIELDS},
         errors,
         notes::note,
-        port::{HoldCall, HoldState, IntentId, ProcessorFailure},
+        port::{Failure, HoldCall, HoldState, IntentId},
         wire,
     },
 };
@@ -21,7 +21,7 @@ pub(super) async fn call(
     intent: &IntentId,
     payment_id: PaymentId,
     call: HoldCall<'_>,
-) -> Result<HoldState, ProcessorFailure> {
+) -> Result<HoldState, Failure> {
     let use_sdk = use_stripe_sdk(call);
     let mut answer = send(client, intent, payment_id, call, use_sdk).await?;
     // Releases up to 0.1.9 left `false` out, and a key returns its stored result only for the fields of its first
@@ -64,7 +64,7 @@ async fn send(
     payment_id: PaymentId,
     call: HoldCall<'_>,
     use_sdk: Option<bool>,
-) -> Result<Answer, ProcessorFailure> {
+) -> Result<Answer, Failure> {
     let use_sdk = use_sdk.map(|is_on| if is_on { "true" } else { "false" });
     let post = |action| client.post(&["payment_intents", &intent.0, action]);
     let confirm = |key_number, return_url: Option<&str>, token: Option<&str>| {
@@ -75,7 +75,7 @@ async fn send(
                 ("return_url", return_url),
                 ("confirmation_token", token),
             ]);
-        Ok::<_, ProcessorFailure>(("POST /v1/payment_intents/{id}/confirm", request))
+        Ok::<_, Failure>(("POST /v1/payment_intents/{id}/confirm", request))
     };
     let (name, request) = match call {
         HoldCall::Confirm {

@@ -1,6 +1,6 @@
 //! The requests with which an operator changes a payment.
 
-use tercet_contracts::current::payment::v1 as pb;
+use tercet_contracts::payment::v1 as pb;
 use tercet_grpc_status::FieldViolations;
 use tercet_money::card;
 use tercet_participant::protocol::complete;
@@ -26,7 +26,7 @@ fn operator_action(
     })
 }
 
-pub fn refund_part(request: &pb::RefundPartRequest) -> Result<RefundPart, GrpcStatus> {
+pub(crate) fn refund_part(request: &pb::RefundPartRequest) -> Result<RefundPart, GrpcStatus> {
     let mut violations = FieldViolations::default();
     let id = violations.take("refund_id", RefundId::parse(&request.refund_id));
     let payment_id = violations.take("payment_id", PaymentId::parse(&request.payment_id));
@@ -49,7 +49,7 @@ pub fn refund_part(request: &pb::RefundPartRequest) -> Result<RefundPart, GrpcSt
     complete(parsed, violations)
 }
 
-pub fn record_repayment(
+pub(crate) fn record_repayment(
     request: &pb::RecordRepaymentRequest,
 ) -> Result<RecordRepayment, GrpcStatus> {
     let mut violations = FieldViolations::default();
@@ -66,7 +66,7 @@ pub fn record_repayment(
     complete(parsed, violations)
 }
 
-pub fn reopen_payment(
+pub(crate) fn reopen_payment(
     request: &pb::DoubtPaymentRequest,
 ) -> Result<(PaymentId, OperatorAction), GrpcStatus> {
     let mut violations = FieldViolations::default();

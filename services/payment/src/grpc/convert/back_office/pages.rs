@@ -1,9 +1,6 @@
 //! The request for a page of payments, and that page with the token of the next.
 
-use tercet_contracts::{
-    current::payment::v1::{self as pb, payment::State},
-    message,
-};
+use tercet_contracts::payment::v1::{self as pb, payment::State};
 use tercet_grpc_status::FieldViolations;
 use tercet_participant::protocol::complete;
 use tercet_service_kit::page_token::{self, TimePosition};
@@ -15,27 +12,29 @@ use crate::{
     store::payments::Filter,
 };
 
-pub const PAGE_DEFAULT: u32 = 50;
-pub const PAGE_MAX: u32 = 200;
+pub(crate) const PAGE_DEFAULT: u32 = 50;
+pub(crate) const PAGE_MAX: u32 = 200;
 
 /// One page of the list.
 #[derive(Debug)]
-pub struct Query {
+pub(crate) struct Query {
     pub filter: Filter,
     pub after: Option<TimePosition>,
     pub limit: u32,
 }
 
-pub fn list_payments(request: &pb::ListPaymentsRequest) -> Result<Query, GrpcStatus> {
+pub(crate) fn list_payments(request: &pb::ListPaymentsRequest) -> Result<Query, GrpcStatus> {
     query(request, false)
 }
 
-pub fn list_failed_refunds(request: pb::ListFailedRefundsRequest) -> Result<Query, GrpcStatus> {
-    let request = message!(pb::ListPaymentsRequest {
+pub(crate) fn list_failed_refunds(
+    request: pb::ListFailedRefundsRequest,
+) -> Result<Query, GrpcStatus> {
+    let request = pb::ListPaymentsRequest {
         page_size: request.page_size,
         page_token: request.page_token,
         state: State::Unspecified.into(),
-    });
+    };
     query(&request, true)
 }
 
@@ -67,15 +66,15 @@ fn token_scope(filter: Filter) -> String {
     format!("payments state={state}{failed}")
 }
 
-pub fn page(payments: Vec<Payment>, more: bool, filter: Filter) -> pb::ListPaymentsResponse {
+pub(crate) fn page(payments: Vec<Payment>, more: bool, filter: Filter) -> pb::ListPaymentsResponse {
     let last = payments.last().filter(|_| more);
     let next_page_token = last.map(|last| {
         let at = last.created_at;
         let id = last.id.uuid();
         page_token::encode(&token_scope(filter), &TimePosition { at, id })
     });
-    message!(pb::ListPaymentsResponse {
+    pb::ListPaymentsResponse {
         next_page_token: next_page_token.unwrap_or_default(),
         payments: payments.into_iter().map(payment).collect(),
-    })
+    }
 }

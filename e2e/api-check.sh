@@ -1,1 +1,0 @@
-../scripts/api-check.sh

@@ -1,1 +1,0 @@
-../scripts/bench-reconcile.sh

@@ -1,3 +1,0 @@
-#!/bin/sh
-# The path that earlier releases document.
-exec "$(dirname "$0")/../scripts/packages.sh" "$@"

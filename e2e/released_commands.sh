@@ -1,1 +1,0 @@
-../scripts/released_commands.sh

@@ -1,3 +1,0 @@
-//! Former names, for programs that were written for an earlier release.
-
-pub use crate::handler::AdmittedCommand as Call;
