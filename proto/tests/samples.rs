@@ -103,8 +103,17 @@ fn check_stored<E: Serialize + DeserializeOwned + Name>() {
     let events = lines.map(|line| line.parse::<Value>().unwrap());
     for event in events.filter(|event| event["type"] == E::NAME) {
         let read: E = serde_json::from_value(event["payload"].clone()).unwrap();
-        assert_eq!(serde_json::to_value(read).unwrap(), event["payload"]);
+        let written = serde_json::to_value(read).unwrap();
+        assert_eq!(
+            with_short_times(&written),
+            with_short_times(&event["payload"])
+        );
     }
+}
+
+/// The outbox writes six decimals of a second, also if the last are zeros.
+fn with_short_times(event: &Value) -> String {
+    (0..6).fold(event.to_string(), |text, _| text.replace("0Z\"", "Z\""))
 }
 
 fn samples_dir() -> PathBuf {

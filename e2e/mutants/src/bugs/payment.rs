@@ -70,8 +70,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "an open dispute withdraws nothing",
         file: "services/payment/src/domain/after_sale/entitlement.rs",
-        before: "balance.disputed = self.disputed_minor;",
-        after: "",
+        before: "disputed: self.disputed_minor,",
+        after: "disputed: 0,",
         test: Unit(
             "domain::after_sale::entitlement::tests::open_dispute_is_withdrawn_until_it_is_won",
         ),

@@ -204,7 +204,7 @@ fn reservation_has_the_granted_ttl() {
 }
 
 /// The data of real sagas, in each form that a release has stored. Lines are added, and none changes.
-const STORED: &str = include_str!("stored.jsonl");
+const STORED: &str = include_str!("../tests/stored_sagas.jsonl");
 
 /// An older instance may continue the saga, so each stored field is also written again, with its value.
 fn assert_is_kept<S: Saga>(stored: &Value) {
@@ -230,5 +230,5 @@ fn data_that_releases_have_stored_is_read_and_written_again() {
         }
         missing.retain(|other| *other != kind);
     }
-    assert!(missing.is_empty(), "stored.jsonl lacks {missing:?}");
+    assert!(missing.is_empty(), "stored_sagas.jsonl lacks {missing:?}");
 }
