@@ -92,7 +92,7 @@ impl HistoryProjector {
 
     /// Whether the batch was saved.
     async fn save(&self, read_from: &Offsets, batch: &Batch) -> sqlx::Result<bool> {
-        if batch.records == 0 {
+        if batch.records == 0 && batch.offsets == *read_from {
             return Ok(self.lease().await?.as_ref() == Some(read_from));
         }
         let mut tx = self.pool.begin().await?;
