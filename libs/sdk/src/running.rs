@@ -45,7 +45,7 @@ const PAUSES: [Duration; 2] = [Duration::from_millis(50), Duration::from_millis(
 const QUEUED_GRACE: Duration = Duration::from_secs(5);
 
 /// A [`Service`](crate::Service) that has started. End it with [`stop`](Self::stop) or
-/// [`until_signal`](Stop::until_signal). A crash loses nothing either, but the sagas then wait for their timers.
+/// [`until_signal`](Self::until_signal). A crash loses nothing either, but the sagas then wait for their timers.
 ///
 /// If this value is dropped, the service stops in the background and closes its connections. Only a service with a gRPC
 /// port continues to run, because others may be calling it.

@@ -34,7 +34,7 @@ pub(crate) fn kafka_settings(brokers: &str) -> anyhow::Result<KafkaSettings> {
     }
 }
 
-/// The configuration of a Kafka client with the [`kafka_settings`]. It is not enough for OAUTHBEARER.
+/// The configuration of a Kafka client with the settings of the environment. It is not enough for OAUTHBEARER.
 pub fn kafka(brokers: &str) -> anyhow::Result<ClientConfig> {
     Ok(kafka_settings(brokers)?.client_config(brokers))
 }

@@ -1,6 +1,6 @@
 //! Why an order is where it is: one sentence, the evidence, and what happens next.
 //!
-//! [`gather`](gather()) reads the [`Facts`]: all the I/O. [`diagnose`](diagnose()) is a pure function of them:
+//! [`gather`](gather()) reads the [`Facts`]: all the I/O. `diagnose` is a pure function of them:
 //! all the rules. The [`Report`] prints its [`Diagnosis`]. The causes are in [`Cause`] and in docs/operate/why.md; a
 //! test compares the two.
 
