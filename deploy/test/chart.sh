@@ -79,6 +79,8 @@ refuses "AUTH_INSECURE=plaintext-tokens" "${tokens[@]}"
 refuses "AUTH_INSECURE=plaintext-tokens" "${tokens[@]}" --set env.AUTH_INSECURE=unauthenticated
 refuses "grpcScheme=https" "${example[@]}" --set grpcScheme=http
 refuses "CONSOLE_TLS_CERT_FILE" "${example[@]}" --set console.files.CONSOLE_TLS_CERT_FILE=null
+refuses "console would get or send tokens" "${tokens[@]}" --set env.AUTH_INSECURE=plaintext-tokens,console.env.AUTH_INSECURE= \
+  --set-json 'console.files.CONSOLE_TLS_CERT_FILE={"secret":"tls","key":"tls.crt"}'
 refuses "console.ingress.tlsSecret" "${example[@]}" --set console.ingress.tlsSecret=
 if render "${example[@]}" | grep AUTH_INSECURE; then fail "the example needs AUTH_INSECURE"; fi
 objects=$(render "${tokens[@]}" --set env.AUTH_INSECURE=plaintext-tokens)

@@ -14,15 +14,23 @@ use tercet_service_kit::{
     shutdown::Shutdown,
 };
 use tercet_testbed::{local::free_port, postgres::TestDatabase};
-use tokio::{net::TcpStream, time::timeout};
+use tokio::{net::TcpStream, process::Command, time::timeout};
 use tonic::Code;
 
-use super::{access, files::Files, scene::ORDER, tokens::Issuer};
-use crate::fixture::{self, Fixture, SOON};
+use super::{
+    access,
+    files::Files,
+    provider::{Provider, SECRET},
+    scene::ORDER,
+    tokens::Issuer,
+};
+use crate::fixture::{self, Fixture, SOON, program};
 
 const INSECURE: &str = "AUTH_INSECURE";
 const NO_AUTHENTICATION: &str = "set AUTH_INSECURE=unauthenticated";
 const NO_TLS: &str = "set AUTH_INSECURE=plaintext-tokens";
+/// It leads to this machine, but is no loopback address.
+const NOT_LOOPBACK: &str = "0.0.0.0";
 
 fn on_all_addresses(port: u16) -> SocketAddr {
     ([0, 0, 0, 0], port).into()
@@ -186,4 +194,84 @@ fn client_sends_a_token_in_clear_text_only_on_the_loopback_unless_allowed() {
         let command = Remote::with_credentials("payment", url, SOON, credentials);
         assert_eq!(command.is_err(), is_refused, "{url}");
     }
+}
+
+#[tokio::test]
+async fn client_secret_goes_to_no_discovered_endpoint_in_clear_text() {
+    let provider = Provider::with_token_host(NOT_LOOPBACK).await;
+    let variables = Variables::from_iter([
+        ("AUTH_OIDC_ISSUER", provider.url.as_str()),
+        ("TERCET_OAUTH_CLIENT_ID", "shop"),
+        ("TERCET_OAUTH_CLIENT_SECRET", SECRET),
+    ]);
+    let first_token = async |variables: &Variables| {
+        let credentials = Credentials::read(variables, "URL").unwrap();
+        let client = credentials.client().unwrap();
+        client.tokens().first().await;
+        client.token()
+    };
+    let refusal = first_token(&variables).await.unwrap_err();
+    assert!(refusal.contains(NO_TLS), "{refusal}");
+    assert!(provider.realm().tokens_issued.is_empty());
+    let allowed = variables.with(INSECURE, Some("plaintext-tokens"));
+    first_token(&allowed).await.unwrap();
+}
+
+#[test]
+fn console_and_recovery_pass_no_token_on_in_clear_text() {
+    fixture::run(async {
+        let fixture = Fixture::start("passed-on", |options| options).await;
+        let port = fixture.stack.address(Part::Inventory).port();
+        let url = format!("http://{NOT_LOOPBACK}:{port}");
+        let variables = [
+            ("TERCET_INVENTORY_URL", url.as_str()),
+            ("TERCET_ORCHESTRATOR_TOKEN", "secret"),
+            ("CONSOLE_ADDR", "127.0.0.1:0"),
+        ];
+        for line in ["console", "recover --since 1h --dry-run"] {
+            let ended = timeout(SOON, fixture.tercet(line, &variables)).await;
+            let (exit, output) = ended.expect(line);
+            assert!(exit == 2 && output.contains(NO_TLS), "{line}: {output}");
+        }
+        fixture.close().await;
+    });
+}
+
+async fn assert_not_migrated(database: &TestDatabase) {
+    let tables = sqlx::query_scalar("SELECT count(*) FROM pg_stat_user_tables");
+    let tables: i64 = tables.fetch_one(database.pool()).await.unwrap();
+    assert_eq!(tables, 0);
+}
+
+/// A migration may shut out the running instances, and then no new one would start.
+#[tokio::test]
+async fn order_service_refuses_a_participants_url_before_it_migrates() {
+    let database = TestDatabase::from_sql("empty", &[]).await;
+    let mut service = Command::new(program("order-service"));
+    service.kill_on_drop(true).envs([
+        ("ORDER_DATABASE_URL", database.url()),
+        ("ORDER_MIGRATE_URL", database.url()),
+        ("ORDER_GRPC_ADDR", "127.0.0.1:0"),
+        ("ORDER_ADMIN_ADDR", "127.0.0.1:0"),
+        ("ORDER_PAYMENT_URL", &format!("http://{NOT_LOOPBACK}:1")),
+        ("ORDER_INVENTORY_URL", "http://127.0.0.1:1"),
+        ("KAFKA_BROKERS", "127.0.0.1:1"),
+        ("TERCET_TOKEN", "secret"),
+    ]);
+    let output = timeout(SOON, service.output()).await.unwrap().unwrap();
+    let log = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert!(log.contains(NO_TLS), "{log}");
+    assert_not_migrated(&database).await;
+}
+
+#[tokio::test]
+async fn sdk_service_refuses_a_participants_url_before_it_migrates() {
+    let database = TestDatabase::from_sql("empty", &[]).await;
+    let mut config = tercet_sdk::Config::new("desk", database.url(), "");
+    config.grpc_addr = ([127, 0, 0, 1], 0).into();
+    config.admin_addr = config.grpc_addr;
+    let service = tercet_sdk::Service::new(config).participant("bank", "ftp://127.0.0.1:1");
+    let error = format!("{:?}", service.start().await.err().unwrap());
+    assert!(error.contains("the URL of bank"), "{error}");
+    assert_not_migrated(&database).await;
 }

@@ -46,7 +46,13 @@ pub(super) struct Realm {
 impl Provider {
     /// The client `ops` is an operator, all others are services.
     pub(super) async fn start() -> Self {
-        let listener = TcpListener::bind(("127.0.0.1", free_port())).await.unwrap();
+        Self::with_token_host("127.0.0.1").await
+    }
+
+    /// The same, whose discovery document names this host for the token endpoint.
+    pub(super) async fn with_token_host(host: &str) -> Self {
+        let port = free_port();
+        let listener = TcpListener::bind(("127.0.0.1", port)).await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let realm = Arc::new(Mutex::new(Realm {
             url: url.clone(),
@@ -62,7 +68,7 @@ impl Provider {
             }
             next.run(request).await
         };
-        let document = json!({ "issuer": url, "jwks_uri": format!("{url}/keys"), "token_endpoint": format!("{url}/token") });
+        let document = json!({ "issuer": url, "jwks_uri": format!("{url}/keys"), "token_endpoint": format!("http://{host}:{port}/token") });
         let router = Router::new()
             .route("/.well-known/openid-configuration", get(Json(document)))
             .route("/keys", get(keys))

@@ -286,7 +286,15 @@ fn partial_file_undoes_nothing_and_schema_of_an_earlier_release_is_undone() {
                 client(&scene.staging, service, "psql", &load).await;
                 fs::remove_file(file).unwrap();
             }
+            // Only putting rows back needs a new schema.
+            let name = &scene.staging.stack.databases().order.name;
+            let grant = format!(r#"GRANT CREATE ON DATABASE "{name}" TO order_owner"#);
+            if line == "detach --yes" {
+                let revoke = format!(r#"REVOKE CREATE ON DATABASE "{name}" FROM order_owner"#);
+                select(&scene.staging, Service::Order, &revoke).await;
+            }
             scene.ends(line, &[], 0, "2 orders").await;
+            select(&scene.staging, Service::Order, &grant).await;
             for service in Service::ALL {
                 assert!(select(&scene.staging, service, SCHEMAS).await.is_empty());
             }

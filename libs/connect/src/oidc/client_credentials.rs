@@ -43,6 +43,7 @@ struct Client {
     id: String,
     secret: Secret,
     endpoint: Endpoint,
+    insecure: Option<Insecure>,
     parameters: Vec<(&'static str, String)>,
 }
 
@@ -80,9 +81,9 @@ impl ClientCredentials {
                 )
             })?),
         };
+        let insecure = Insecure::allowed(variables)?;
         if let Some((name, url)) = provider {
-            let allowed = Insecure::allowed(variables)?;
-            let checked = check_destination((Some(url.scheme()), url.host_str()), allowed);
+            let checked = check_destination((Some(url.scheme()), url.host_str()), insecure);
             checked.map_err(|problem| Invalid::new(name, problem))?;
         }
         let mut parameters = vec![("grant_type", "client_credentials".to_owned())];
@@ -94,6 +95,7 @@ impl ClientCredentials {
             id: id.clone(),
             secret,
             endpoint,
+            insecure,
             parameters,
         };
         let tokens =
@@ -148,6 +150,8 @@ impl Client {
     }
 
     fn request(&self, server: &Server, url: &Url, is_basic: bool) -> Result<Value, String> {
+        // An issuer may name a token endpoint on another host.
+        check_destination((Some(url.scheme()), url.host_str()), self.insecure)?;
         let secret = self.secret.get();
         let (id, secret) = (self.id.as_str(), secret.expose_secret());
         let parameters = self.parameters.iter();
