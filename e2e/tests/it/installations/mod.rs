@@ -2,6 +2,7 @@
 
 mod failovers;
 mod moves;
+mod records;
 mod shop;
 mod starts;
 
