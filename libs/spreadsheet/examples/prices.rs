@@ -1,7 +1,7 @@
 //! A price list as a German spreadsheet saves it: a title, semicolons, decimal commas, Windows-1252.
 
 use tercet_money::Currency;
-use tercet_spreadsheet::{Cell, Numbers, Problem, Record, open, text};
+use tercet_spreadsheet::{Cell, Numbers, Problem, Record, open_as, text};
 
 const FILE: &[u8] =
     b"Preisliste\r\nName;Price\r\nGr\xfcntee;8,90 \x80\r\nKanne;1.234\r\nTasse;#REF!\r\n";
@@ -13,7 +13,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         Ok((has_price && row.cells.len() == 2).then_some(row.number))
     };
     let missing = Problem::new("there is no header", "name the columns Name and Price");
-    let (header, mut records) = open(FILE, is_header, missing)?;
+    let encoding = Some("windows-1252".parse()?);
+    let (header, mut records) = open_as(FILE, encoding, is_header, missing)?;
     let mut numbers = Numbers::new(None, records.delimiter());
     while let Some(row) = records.read()? {
         if let [name, price] = row.cells[..]

@@ -91,10 +91,6 @@ impl<'a> Written<'a> {
         self.unit.is_empty()
     }
 
-    pub(crate) fn is_in_any_currency(&self) -> bool {
-        !self.number.is_empty() && signs::is_of_any(&self.unit)
-    }
-
     /// Whether it has no unit, or the code or sign of this currency.
     pub(crate) fn is_in(&self, currency: Currency) -> bool {
         self.has_no_unit() || signs::is_of(&self.unit, currency)

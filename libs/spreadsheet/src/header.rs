@@ -7,7 +7,7 @@ use std::{
 
 #[cfg(feature = "workbooks")]
 use crate::workbook::sheet;
-use crate::{Encoding, Problem, ROW_BYTES_MAX, Record, Records, encoding::Fallback, text};
+use crate::{Encoding, Problem, ROW_BYTES_MAX, Record, Records, encoding::not_utf8, text};
 
 const DELIMITERS: [u8; 4] = *b",;\t|";
 
@@ -28,7 +28,7 @@ pub fn open<H, R: Read>(
     open_as(file, None, parse, missing)
 }
 
-/// As [`open`]. Text that is not Unicode is in `encoding`; without one it is guessed, and [`Records::notes`] says so.
+/// As [`open`]. Text that is not Unicode is in `encoding`; without one it is refused.
 pub fn open_as<H, R: Read>(
     mut file: R,
     encoding: Option<Encoding>,
@@ -54,10 +54,8 @@ pub fn open_as<H, R: Read>(
         ));
     }
     let (header, delimiter) = find(&start, parse, missing)?;
-    // The guess of an encoding looks ahead in `start`, and later in this buffer.
-    let text = Cursor::new(start).chain(BufReader::with_capacity(ROW_BYTES_MAX / 2, file));
-    let mut records = Records::new(text, delimiter);
-    (records.fallback, records.sheet_notes) = (Fallback::new(encoding), sheet_notes);
+    let mut records = Records::new(Cursor::new(start).chain(BufReader::new(file)), delimiter);
+    records.sheet_notes = sheet_notes;
     Ok((header, records))
 }
 
@@ -93,9 +91,18 @@ fn find<H>(
 ) -> Result<(H, u8), Problem> {
     for delimiter in DELIMITERS {
         let mut records = Records::new(start, delimiter);
-        while let Ok(Some(record)) = records.read()
-            && record.number <= HEADER_ROW_MAX
-        {
+        loop {
+            let record = match records.read() {
+                Ok(Some(record)) if record.number <= HEADER_ROW_MAX => record,
+                Err(unreadable) => {
+                    // Any other problem may come from a wrong delimiter.
+                    if unreadable == not_utf8(records.number) {
+                        problem = unreadable;
+                    }
+                    break;
+                }
+                Ok(_) => break,
+            };
             match parse(&record) {
                 Ok(Some(header)) => return Ok((header, delimiter)),
                 Ok(None) => {}

@@ -5,7 +5,7 @@ use std::io::{self, BufRead};
 
 use csv_core::{ReadRecordResult, Reader, ReaderBuilder};
 
-use crate::{Problem, encoding::Fallback};
+use crate::{Problem, encoding::not_utf8};
 
 /// A longer row is refused.
 pub const ROW_BYTES_MAX: usize = 1 << 20;
@@ -20,11 +20,8 @@ pub struct Records<R> {
     reader: Reader,
     bytes: Vec<u8>,
     ends: Vec<usize>,
-    number: usize,
+    pub(crate) number: usize,
     last_byte: Option<u8>,
-    pub(crate) fallback: Fallback,
-    /// The row's cells that were not UTF-8, with their positions.
-    decoded: Vec<(usize, String)>,
     pub(crate) sheet_notes: Vec<String>,
 }
 
@@ -50,8 +47,6 @@ impl<R: BufRead> Records<R> {
             ends: vec![0; COLUMNS_MAX],
             number: 0,
             last_byte: None,
-            fallback: Fallback::default(),
-            decoded: Vec::new(),
             sheet_notes: Vec::new(),
         }
     }
@@ -61,10 +56,9 @@ impl<R: BufRead> Records<R> {
         self.delimiter
     }
 
-    /// What the file's author should know of how the rows so far were read: a guessed encoding, or hidden cells.
+    /// What the file's author should know of how a workbook was read, such as its hidden cells.
     pub fn notes(&self) -> Vec<String> {
-        let guess = self.fallback.note().map(str::to_owned);
-        self.sheet_notes.iter().cloned().chain(guess).collect()
+        self.sheet_notes.clone()
     }
 
     /// The next row that is not an empty line. After a problem, no more rows can be read.
@@ -106,19 +100,9 @@ impl<R: BufRead> Records<R> {
                 .get(std::mem::replace(&mut start, end)..end)
                 .unwrap_or_default()
         });
-        let mut cells: Vec<&[u8]> = cells.collect();
-        self.decoded.clear();
-        let mut row = None;
-        for (at, cell) in cells.iter().enumerate() {
-            if !self.fallback.passes(cell) {
-                let row = row.get_or_insert_with(|| cells.join(&b' '));
-                let rest = [row.as_slice(), self.text.fill_buf()?];
-                self.decoded
-                    .push((at, self.fallback.decode(self.number, cell, rest)?));
-            }
-        }
-        for (at, text) in &self.decoded {
-            cells.splice(*at..=*at, [text.as_bytes()]);
+        let cells: Vec<&[u8]> = cells.collect();
+        if cells.iter().any(|cell| str::from_utf8(cell).is_err()) {
+            return Err(not_utf8(self.number));
         }
         Ok(Some(Record {
             number: self.number,

@@ -60,13 +60,6 @@ pub(crate) fn is_of(unit: &str, currency: Currency) -> bool {
         || ['$', '¥', '£'].into_iter().any(has_country)
 }
 
-/// Whether `text` is the code or a sign of any currency. A single Latin letter is more often a unit, such as litres.
-pub(crate) fn is_of_any(text: &str) -> bool {
-    let text = text.replace('.', "");
-    text.len() > 1
-        && (Currency::parse(&text).is_ok() || SIGNS.values().flatten().any(|it| *it == text))
-}
-
 #[cfg(test)]
 mod tests {
     use encoding_rs::{EUC_KR, SHIFT_JIS, WINDOWS_1251};
@@ -146,8 +139,13 @@ mod tests {
                 .0
                 .into_owned();
             let is_header = |it: &Record<'_>| Ok((it.cells[0] == b"name").then_some(()));
-            let ((), mut records) =
-                crate::open_as(file.as_slice(), None, is_header, Problem::new("", "")).unwrap();
+            let ((), mut records) = crate::open_as(
+                file.as_slice(),
+                Some(crate::Encoding(encoding)),
+                is_header,
+                Problem::new("", ""),
+            )
+            .unwrap();
             let mut last = None;
             while let Some(record) = records.read().unwrap() {
                 last = minor(record.cells[1], code);

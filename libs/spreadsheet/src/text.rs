@@ -1,11 +1,8 @@
 //! Encodings, and the spelling of cells.
 
-use std::{
-    borrow::Cow,
-    io::{self, Cursor, Read},
-};
+use std::io::{self, Cursor, Read};
 
-use encoding_rs::{UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+use encoding_rs::UTF_8;
 use encoding_rs_io::DecodeReaderBytesBuilder;
 
 use crate::{Encoding, Problem, safe};
@@ -39,8 +36,12 @@ pub(crate) fn decode(mut file: impl Read, named: Option<Encoding>) -> Result<imp
         [0x1f, 0x8b, ..] => return refuse("compressed", "unpack it with gunzip"),
         b"%PDF" => return refuse("a PDF", "download it as CSV"),
         [0xff, 0xfe, 0, 0] | [0, 0, 0xfe, 0xff] => return refuse("in UTF-32", "save it as UTF-8"),
-        [1..=255, 0, _, 0] => Some(UTF_16LE),
-        [0, 1..=255, 0, _] => Some(UTF_16BE),
+        [1..=255, 0, _, 0] | [0, 1..=255, 0, _] if named.is_none() => {
+            return refuse(
+                "in UTF-16 without a byte order mark",
+                "save it as UTF-8, or add --encoding utf-16le or utf-16be",
+            );
+        }
         [0xef, 0xbb, 0xbf, ..] | [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => None,
         _ => named.map(|it| it.0).filter(|it| *it != UTF_8),
     };
@@ -57,9 +58,9 @@ pub(crate) fn read_start(file: impl Read, bytes: u64) -> io::Result<Vec<u8>> {
     Ok(start)
 }
 
-/// A cell without padding, in the usual forms of its characters. What is not UTF-8 is in Excel's Western encoding.
+/// A cell without padding, in the usual forms of its characters.
 pub fn cell(bytes: &[u8]) -> String {
-    let mut text = characters(bytes);
+    let mut text = String::from_utf8_lossy(bytes);
     if !text.is_ascii() {
         text = text.chars().filter_map(usual_form).collect();
     }
@@ -75,20 +76,13 @@ pub fn cell(bytes: &[u8]) -> String {
 /// A cell of free text, such as a name: without padding and without the marks of [`marked`](crate::marked), but with
 /// its own dashes, quotes and apostrophes.
 pub fn verbatim(bytes: &[u8]) -> String {
-    let padded = characters(bytes);
+    let padded = String::from_utf8_lossy(bytes);
     let text = trim(&padded);
     let quoted = text.strip_prefix("=\"").or(padded.strip_prefix(" \""));
     match quoted.and_then(|it| trim(it).strip_suffix('"')) {
         Some(inner) => inner.trim().replace("\"\"", "\""),
         None => safe::unmarked(text),
     }
-}
-
-fn characters(bytes: &[u8]) -> Cow<'_, str> {
-    str::from_utf8(bytes).map_or_else(
-        |_| WINDOWS_1252.decode_without_bom_handling(bytes).0,
-        Cow::Borrowed,
-    )
 }
 
 fn trim(text: &str) -> &str {

@@ -84,7 +84,7 @@ proptest! {
         }
         let mut file = writer.into_inner().unwrap();
         if is_utf16 {
-            file = String::from_utf8(file).unwrap().encode_utf16().flat_map(u16::to_le_bytes).collect();
+            file = format!("\u{feff}{}", String::from_utf8(file).unwrap()).encode_utf16().flat_map(u16::to_le_bytes).collect();
         }
         let expected: Vec<_> = rows.into_iter().map(|row| row.map(String::into_bytes).to_vec()).collect();
         prop_assert_eq!(read(file.as_slice()).unwrap(), expected);

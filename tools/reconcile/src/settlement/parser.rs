@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use tercet_money::{Currency, Money};
 use tercet_payment_model::is_dispute_adjustment;
 use tercet_spreadsheet::{
-    Cell, DateOrder, Dates, Decimal, Moment, Numbers, Problem, escaped, text,
+    Cell, DateOrder, Dates, Decimal, Encoding, Moment, Numbers, Problem, escaped, text,
 };
 use time::{OffsetDateTime, PrimitiveDateTime};
 use uuid::Uuid;
@@ -30,6 +30,9 @@ pub struct Options {
     /// The account's time zone, such as Europe/Berlin: for the column `created`, and for --from and --until
     #[arg(long, value_name = "NAME")]
     pub time_zone: Option<Zone>,
+    /// The encoding of a CSV file that is not Unicode, such as windows-1252
+    #[arg(long, value_name = "NAME")]
+    pub(super) encoding: Option<Encoding>,
     /// The decimal separator [default: decided from all amounts]
     #[arg(long, value_name = "SEPARATOR")]
     pub(super) decimal: Option<Decimal>,
@@ -80,7 +83,7 @@ pub(crate) fn read(
     each: impl FnMut(Reported, References) -> anyhow::Result<()>,
 ) -> anyhow::Result<Contents> {
     let (mut header, mut records) =
-        tercet_spreadsheet::open(report, Header::parse, Header::missing())?;
+        tercet_spreadsheet::open_as(report, options.encoding, Header::parse, Header::missing())?;
     let delimiter = records.delimiter();
     let mut parser = Parser {
         account_categories: options

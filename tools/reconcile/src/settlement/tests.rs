@@ -75,14 +75,20 @@ fn each_line(change: impl Fn(&str) -> String) -> String {
 
 #[test]
 fn every_layout_in_every_encoding_has_the_same_movements() {
-    let unnumbered = |bytes: &[u8]| -> Vec<_> {
-        rows(bytes)
+    let unnumbered = |bytes: &[u8], encoding: Option<&str>| -> Vec<_> {
+        let options = Options {
+            encoding: encoding.map(|name| name.parse().unwrap()),
+            ..Options::default()
+        };
+        read_with(bytes, &options)
+            .unwrap()
+            .0
             .into_iter()
             .map(|it| Reported { row: 0, ..it })
             .collect()
     };
     let sample = sample();
-    let expected = unnumbered(sample.as_bytes());
+    let expected = unnumbered(sample.as_bytes(), None);
     assert_eq!(
         expected.iter().map(|it| it.money.minor).collect::<Vec<_>>(),
         [123_450, -890]
@@ -112,16 +118,20 @@ fn every_layout_in_every_encoding_has_the_same_movements() {
         [lines[0], lines[1], reversed_lines[0], reversed_lines[2]].join("\n"),
     ] {
         assert_eq!(
-            unnumbered(&encoding_rs::WINDOWS_1252.encode(&form).0),
+            unnumbered(
+                &encoding_rs::WINDOWS_1252.encode(&form).0,
+                Some("windows-1252")
+            ),
             expected,
             "{form}"
         );
-        for text in [format!("\u{feff}{form}"), form] {
-            assert_eq!(unnumbered(text.as_bytes()), expected, "{text}");
-            for order in [u16::to_le_bytes, u16::to_be_bytes] {
-                let bytes: Vec<_> = text.encode_utf16().flat_map(order).collect();
-                assert_eq!(unnumbered(&bytes), expected, "{text}");
-            }
+        let marked = format!("\u{feff}{form}");
+        for text in [&marked, &form] {
+            assert_eq!(unnumbered(text.as_bytes(), None), expected, "{text}");
+        }
+        for order in [u16::to_le_bytes, u16::to_be_bytes] {
+            let bytes: Vec<_> = marked.encode_utf16().flat_map(order).collect();
+            assert_eq!(unnumbered(&bytes, None), expected, "{form}");
         }
     }
 }

@@ -48,7 +48,7 @@ pub(crate) struct Options {
     /// The decimal separator [default: decided from all prices]
     #[arg(long, value_name = "SEPARATOR")]
     decimal: Option<Decimal>,
-    /// The encoding of a CSV file that is not Unicode, such as windows-1250 [default: guessed, and then named]
+    /// The encoding of a CSV file that is not Unicode, such as windows-1252
     #[arg(long, value_name = "NAME")]
     encoding: Option<Encoding>,
     /// Ignore the file's stock, for example because orders were placed since it was counted

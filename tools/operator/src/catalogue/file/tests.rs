@@ -122,7 +122,6 @@ fn usual_ways_of_saving_give_the_same_products() {
         PLAIN.into(),
         format!("\u{feff}{}", PLAIN.replace('\n', "\r")).into_bytes(),
         format!("sep=;\r\n{german}").into_bytes(),
-        encoding_rs::WINDOWS_1252.encode(german).0.into_owned(),
         utf16.encode_utf16().flat_map(u16::to_le_bytes).collect(),
         PLAIN
             .replace(',', " , ")

@@ -224,17 +224,19 @@ fn cell_without_a_value_is_refused_where_its_column_is_used() {
 }
 
 #[test]
-fn guessed_encoding_is_named_and_can_be_overruled() {
+fn code_page_is_refused_unless_it_is_named() {
     let polish = b"sku;name;price\r\nA;\xa3y\xbfka;5\r\nB;Kubek \xbf\xf3\xb3ty;5\r\n";
-    let file = read(polish);
+    let refusal = read_with(polish, &["--currency=EUR"])
+        .err()
+        .unwrap()
+        .to_string();
+    assert!(
+        refusal.contains("row 2") && refusal.contains("--encoding"),
+        "{refusal}"
+    );
+    let file = read_with(polish, &["--currency=EUR", "--encoding=1250"]).unwrap();
     assert_eq!(
         items(&file),
         ["A|Łyżka|500 EUR|-", "B|Kubek żółty|500 EUR|-"]
-    );
-    assert!(file.notes[0].contains("windows-1250"), "{:?}", file.notes);
-    let file = read_with(polish, &["--currency=EUR", "--encoding=1252"]).unwrap();
-    assert_eq!(
-        (&*items(&file)[0], file.notes.len()),
-        ("A|£y¿ka|500 EUR|-", 0)
     );
 }
