@@ -29,7 +29,7 @@ check_python() (cd "$1" && $2 -m ruff format --check --no-cache && $2 -m ruff ch
 (cd examples/python-inventory && example-python generate.py) || false
 check_python examples/python-inventory example-python
 check_python examples/storefront storefront-python
-for folder in docs/book libs/spreadsheet/cldr; do check_python $folder storefront-python --strict --cache-dir /dev/null .; done
+for folder in docs/book tools/spreadsheet/cldr; do check_python $folder storefront-python --strict --cache-dir /dev/null .; done
 storefront-python -m ruff format --check --no-cache e2e/clients/python
 storefront-python -m ruff check --no-cache e2e/clients/python
 if has npm tsc; then

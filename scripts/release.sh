@@ -12,7 +12,7 @@ dist() {
   ${CARGO:-cargo} build --release --locked --package tercet-cli
   rm -rf "$folder" && mkdir "$folder"
   cp "$target/release/tercet" README.md LICENSE-APACHE LICENSE-MIT "$folder"
-  cp libs/spreadsheet/cldr/LICENSE "$folder/LICENSE-UNICODE"
+  cp tools/spreadsheet/cldr/LICENSE "$folder/LICENSE-UNICODE"
   tar -czf "$name.tar.gz" -C "$target/release" "$name"
   echo "$name.tar.gz: unpack it and run $name/tercet demo"
 }

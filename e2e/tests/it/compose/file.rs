@@ -174,7 +174,7 @@ fn only_compose_builds_without_optimisation_and_says_so_in_the_tag() {
     // The programs' warning and their version are compiled in by this variable.
     assert!(read("Dockerfile").contains(" TERCET_UNOPTIMISED="));
     for reader in [
-        "libs/telemetry/src/init/resource.rs",
+        "libs/internal/telemetry/src/init/resource.rs",
         "tools/client/src/settings.rs",
     ] {
         assert!(
