@@ -5,9 +5,9 @@ mod operating;
 use std::{net::SocketAddr, time::Duration};
 
 use serde_json::Value;
-use tercet_sdk::{
+use tercet_sdk::{Local, Action, Outcome, 
     Call, Config, Result, Saga, Service, Step, Uuid,
-    untyped::{Command, Reply, Sql},
+    untyped::{Command, Reply},
 };
 use tercet_testbed::{
     eventually, kafka,
@@ -27,7 +27,7 @@ impl Saga for Leave {
     const NAME: &str = "leave";
     type Data = ();
     type Command = Command;
-    type Local = Sql;
+    type Local = Local;
     type Reply = Reply;
 
     fn steps() -> Vec<Step<Self>> {
@@ -40,16 +40,16 @@ impl Saga for Leave {
     }
 }
 
-async fn ask(_: Call<'_>, (): ()) -> Result<Reply> {
-    Ok(Reply::waiting("APPROVAL"))
+async fn ask(_: Call<'_>, (): ()) -> Result<Outcome> {
+    Ok(Outcome::waiting("APPROVAL"))
 }
 
 async fn withdraw(_: Call<'_>, (): ()) -> Result {
     Ok(())
 }
 
-async fn book(_: Call<'_>, (): ()) -> Result<Reply> {
-    Ok(Reply::done())
+async fn book(_: Call<'_>, (): ()) -> Result<Outcome> {
+    Ok(Outcome::Done(()))
 }
 
 #[test]
@@ -64,9 +64,9 @@ fn command_and_console_work_without_the_shop() {
             Service::new(config)
         };
         let office = service("office", &office_db)
-            .command("ask", ask)
-            .undo("withdraw", withdraw)
-            .command("book", book);
+            .handle(Action::new("office", "ask"), ask)
+            .handle_undo(Action::<()>::new("office", "").undo("withdraw"), withdraw)
+            .handle(Action::new("office", "book"), book);
         let office = office.start().await.unwrap();
         let staff = service("staff", &staff_db)
             .participant("office", office.url())
@@ -127,8 +127,8 @@ fn command_and_console_work_without_a_broker() {
         config.always_listens = true;
         let office = |config| {
             Service::new(config)
-                .command("ask", ask)
-                .undo("withdraw", withdraw)
+                .handle(Action::new("office", "ask"), ask)
+                .handle_undo(Action::<()>::new("office", "").undo("withdraw"), withdraw)
         };
         let staff = Service::new(config).local_participant("office", office);
         let staff = staff.saga::<Leave>().start().await.unwrap();

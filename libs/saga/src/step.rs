@@ -50,15 +50,10 @@ pub trait Saga: Send + Sync + 'static + Sized {
     /// Returns the steps, in the order in which they run.
     fn steps() -> Vec<Step<Self>>;
 
-    /// Keeps something from a forward step's reply for the *forward* functions of later steps.
+    /// Keeps something from the reply of the forward step with this name, for the *forward* functions of later steps.
     /// An undo gets the data as it was at the start, or [at its step](Step::undo_with_learned_data), because a step
     /// that must be undone may never have answered.
-    fn learn(_data: &mut Self::Data, _reply: &Self::Reply) {}
-
-    /// Does what [`learn`](Self::learn) does, with the name of the step that has replied. Implement one of the two.
-    fn learn_from(_step: &str, data: &mut Self::Data, reply: &Self::Reply) {
-        Self::learn(data, reply);
-    }
+    fn learn_from(_step: &str, _data: &mut Self::Data, _reply: &Self::Reply) {}
 
     /// Returns a local step to run in the transaction that finishes the saga as compensated. By default there is none.
     fn compensated(_data: &Self::Data, _failure: &Failure) -> Option<Self::Local> {
@@ -335,7 +330,7 @@ impl<S: Saga> Step<S> {
     }
 
     /// Gives the undo's function the data that the step's own function got, with what the saga had
-    /// [learned](Saga::learn) by then. The engine must keep [the former data](crate::Saved::former_data) for that.
+    /// [learned](Saga::learn_from) by then. The engine must keep [the former data](crate::Saved::former_data) for that.
     #[must_use]
     pub fn undo_with_learned_data(self) -> Self {
         Self {

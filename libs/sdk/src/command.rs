@@ -25,8 +25,6 @@ pub struct Command {
     pub name: &'static str,
     /// The handler's argument.
     pub payload: Value,
-    /// The fields that the payload gets when it is sent, each with the step whose result it is.
-    pub(crate) results: Vec<(&'static str, &'static str)>,
     from_results: Option<FromResults>,
 }
 
@@ -61,7 +59,6 @@ impl Command {
             participant,
             name,
             payload: payload.into(),
-            results: Vec::new(),
             from_results: None,
         }
     }
@@ -78,57 +75,20 @@ impl Command {
         }
     }
 
-    pub(crate) fn is_made_from_results(&self) -> bool {
-        self.from_results.is_some()
-    }
-
     pub(crate) fn needs_results(&self) -> bool {
-        self.is_made_from_results() || !self.results.is_empty()
-    }
-
-    /// Adds the result of an earlier `step` to the payload, under the name `field`. The payload must be an object, and
-    /// the handler's argument gives the field its type. The field is null if the step has no result, for example
-    /// because it was skipped.
-    #[must_use]
-    pub fn with_result(mut self, field: &'static str, step: &'static str) -> Self {
-        self.results.push((field, step));
-        self
+        self.from_results.is_some()
     }
 
     /// The payload as it is sent. `results` has those of the saga's steps.
     pub(crate) fn payload_with(&self, results: &Results) -> Result<Value, String> {
-        if let Some(FromResults(payload)) = &self.from_results {
-            let payload = std::panic::catch_unwind(|| payload.0(results))
-                .unwrap_or_else(|_| Err("it panicked".into()));
-            return payload
-                .map_err(|why| format!("cannot make the argument of {}: {why}", self.name));
-        }
-        let mut payload = self.payload.clone();
-        for (field, step) in &self.results {
-            let not_an_object = || {
-                format!(
-                    "with_result needs an object as the payload of {}",
-                    self.name
-                )
-            };
-            let fields = payload.as_object_mut().ok_or_else(not_an_object)?;
-            let result = results.0.get(*step).cloned().unwrap_or_default();
-            fields.insert((*field).to_owned(), result);
-        }
-        Ok(payload)
+        let Some(FromResults(payload)) = &self.from_results else {
+            return Ok(self.payload.clone());
+        };
+        let payload = std::panic::catch_unwind(|| payload.0(results))
+            .unwrap_or_else(|_| Err("it panicked".into()));
+        payload.map_err(|why| format!("cannot make the argument of {}: {why}", self.name))
     }
 }
-
-/// A local step that is one SQL statement. Use it as a saga's `type Local`. The statement runs on the orchestrator's
-/// own database, in the transaction that saves the saga. It can use these parameters:
-///
-/// - `$1` is the subject's id.
-/// - `$2` is the saga's data, as `jsonb`.
-/// - `$3` has the results of the steps by their names, as `jsonb`.
-/// - `$4` is null unless the saga compensates. Then it is a `jsonb` with the failure's `reason`, `message` and
-///   `detail`, and with the last error of each step in `errors`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Sql(pub &'static str);
 
 /// A reply that reaches its saga without having been published.
 pub(crate) fn outcome_event(
@@ -151,7 +111,7 @@ pub(crate) fn outcome_event(
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub enum Reply {
-    /// The step took effect. The value is its result, for [later steps](Command::with_result) and for its
+    /// The step took effect. The value is its result, for [later steps](crate::Action::with_results) and for its
     /// [undo](crate::Call::result_for).
     Done(Value),
     /// The step left no effect, and the saga compensates.

@@ -91,21 +91,9 @@ pub(crate) struct Orchestrator {
 
 impl Orchestrator {
     /// The command's payload, with the results that it asks for.
-    async fn payload<S: Saga>(&self, sent: &Outgoing<Command>) -> Result<Value, SendError> {
+    async fn payload(&self, sent: &Outgoing<Command>) -> Result<Value, SendError> {
         let mut results = BTreeMap::new();
         if sent.command.needs_results() {
-            let steps = S::steps();
-            let until_own = steps
-                .iter()
-                .rev()
-                .skip_while(|step| step.name() != sent.step);
-            let names: Vec<&str> = until_own.map(Step::name).collect();
-            if let Some((_, step)) =
-                (sent.command.results.iter()).find(|(_, step)| !names.contains(step))
-            {
-                let why = format!("with_result names {step}, which is no earlier step");
-                return Err(SendError::Rejected(why));
-            }
             let read =
                 async { admin::results(&mut *self.pool.acquire().await?, sent.saga_id).await };
             let unread = |error| SendError::CannotConnect(format!("cannot read results: {error}"));
@@ -142,11 +130,11 @@ fn unknown_result<S: Saga>(
     )))
 }
 
-impl<S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>> Participants<S>
+impl<S: Saga<Command = Command, Local = Local, Reply = Reply>> Participants<S>
     for Orchestrator
 {
     async fn send(&self, sent: Outgoing<Command>) -> Result<Ack, SendError> {
-        let request = request::<S>(&sent, &self.payload::<S>(&sent).await?);
+        let request = request::<S>(&sent, &self.payload(&sent).await?);
         Ok(match self.transport.execute(&sent, request).await? {
             Heard::ResultUnknown { reason, message } => {
                 unknown_result::<S>(&sent, &reason, &message)?
@@ -185,7 +173,7 @@ impl<S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>> Participants
         Some(command.participant)
     }
 
-    fn read(&self, outcome: &OutcomeEvent) -> Result<Reply, ReadError> {
+    fn read(&self, outcome: &OutcomeEvent, _: &S::Data) -> Result<Reply, ReadError> {
         Reply::from_event(&outcome.event_type, &outcome.payload).map_err(|error| ReadError {
             what: format!("invalid {}", outcome.event_type),
             source: Some(error),
@@ -220,24 +208,17 @@ impl<S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>> Participants
         let saga_ids = steps.iter().map(|step| step.saga.saga_id).collect();
         let mut ready = Vec::with_capacity(steps.len());
         for step in steps {
-            let local: Local = step.local.into();
-            let inputs = local
-                .read_inputs(
-                    conn,
-                    step.saga.saga_id,
-                    serde_json::value::to_raw_value(step.data)?,
-                )
-                .await?;
-            ready.push((local, inputs, step.saga, step.span.clone()));
+            let results = step.local.read_results(conn, step.saga.saga_id).await?;
+            ready.push((step.local, results, step.saga, step.span.clone()));
         }
         let settings = self.solo.settings();
         let backend = settings
             .resume(conn)
             .await?
             .ok_or(tercet_saga_postgres::Error::NotAlone { saga_ids })?;
-        for (local, inputs, saga, span) in ready {
+        for (local, results, saga, span) in ready {
             let call = Call::local(conn, saga, &self.state);
-            let run = contained(async { (local.run)(call, inputs).await }).instrument(span);
+            let run = contained(async { (local.run)(call, &results).await }).instrument(span);
             self.solo
                 .watch(backend, run)
                 .await?

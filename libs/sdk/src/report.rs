@@ -8,7 +8,7 @@ use sqlx::PgPool;
 use tercet_saga::Failure;
 use tercet_saga_postgres::admin::{self, SagaView};
 
-use crate::{action::typed, command::Results, error::Result};
+use crate::{command::Results, error::Result};
 
 /// A report on a live or finished saga, from [`Running::report`](crate::Running::report).
 #[derive(Clone, Debug)]
@@ -46,15 +46,5 @@ impl Report {
     /// Fails if the data cannot be read as a `T`.
     pub fn data<T: DeserializeOwned>(&self) -> Result<T> {
         Ok(T::deserialize(&self.data)?)
-    }
-
-    /// Returns the result of the step with this name, or `None` if the step has returned no result. A step that was
-    /// undone keeps its result.
-    ///
-    /// # Errors
-    /// Fails if the result cannot be read as a `T`.
-    #[doc(hidden)]
-    pub fn result<T: DeserializeOwned>(&self, step: &str) -> Result<Option<T>> {
-        typed(self.results.0.get(step))
     }
 }

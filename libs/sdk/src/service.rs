@@ -81,8 +81,7 @@ impl Service {
         action: Action<A, R>,
         handler: impl for<'a> Handler<'a, A, Outcome<R>>,
     ) -> Self {
-        self.add(action.name, Direction::Forward, handler)
-            .declared_for(action.participant)
+        self.add(action, Direction::Forward, handler)
     }
 
     /// Adds the handler that undoes an [`Action`]. It cannot refuse. It takes effect once, and only if the step was
@@ -93,7 +92,7 @@ impl Service {
         handler: impl for<'a> Handler<'a, A, ()>,
     ) -> Self {
         let Undo(undo) = action.into();
-        self.undo(undo.name, handler).declared_for(undo.participant)
+        self.add(undo, Direction::Backward, handler)
     }
 
     /// Adds the handler of an [`Action`] that calls another system.
@@ -112,8 +111,7 @@ impl Service {
         R: Serialize + 'static,
         F: Future<Output = Result<Outcome<R>>> + Send,
     {
-        self.add_outside(action.name, Direction::Forward, outside, handler)
-            .declared_for(action.participant)
+        self.add_outside(action, Direction::Forward, outside, handler)
     }
 
     /// Adds the handler that undoes an [`Action`] at another system. It is repeated until it succeeds. It must also
@@ -129,28 +127,7 @@ impl Service {
         F: Future<Output = Result> + Send,
     {
         let Undo(undo) = action.into();
-        self.outside_undo(undo.name, outside, handler)
-            .declared_for(undo.participant)
-    }
-
-    /// Does what [`handle`](Self::handle) does, with a name in place of a declaration.
-    #[doc(hidden)]
-    pub fn command<A: DeserializeOwned + Send + 'static>(
-        self,
-        name: &'static str,
-        handler: impl for<'a> Handler<'a, A, Reply>,
-    ) -> Self {
-        self.add(name, Direction::Forward, handler)
-    }
-
-    /// Does what [`handle_undo`](Self::handle_undo) does, with a name in place of a declaration.
-    #[doc(hidden)]
-    pub fn undo<A: DeserializeOwned + Send + 'static>(
-        self,
-        name: &'static str,
-        handler: impl for<'a> Handler<'a, A, ()>,
-    ) -> Self {
-        self.add(name, Direction::Backward, handler)
+        self.add_outside(undo, Direction::Backward, outside, handler)
     }
 
     /// Lets concurrent commands for the handler that was added last run one after the other in one transaction,
@@ -163,36 +140,6 @@ impl Service {
             last.shares_transactions = true;
         }
         self
-    }
-
-    /// Does what [`handle_outside`](Self::handle_outside) does, with a name in place of a declaration.
-    #[doc(hidden)]
-    pub fn outside_command<A, F>(
-        self,
-        name: &'static str,
-        outside: &Outside,
-        handler: impl Fn(OutsideCall, A) -> F + Send + Sync + 'static,
-    ) -> Self
-    where
-        A: DeserializeOwned + Send + 'static,
-        F: Future<Output = Result<Reply>> + Send,
-    {
-        self.add_outside(name, Direction::Forward, outside, handler)
-    }
-
-    /// Does what [`handle_outside_undo`](Self::handle_outside_undo) does, with a name in place of a declaration.
-    #[doc(hidden)]
-    pub fn outside_undo<A, F>(
-        self,
-        name: &'static str,
-        outside: &Outside,
-        handler: impl Fn(OutsideCall, A) -> F + Send + Sync + 'static,
-    ) -> Self
-    where
-        A: DeserializeOwned + Send + 'static,
-        F: Future<Output = Result> + Send,
-    {
-        self.add_outside(name, Direction::Backward, outside, handler)
     }
 
     /// Adds another service that the sagas send commands to. `name` is its [`Config::name`], which also names its
@@ -219,12 +166,12 @@ impl Service {
     }
 
     /// Adds a kind of saga that this service runs, or another version of one.
-    pub fn saga<S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>>(self) -> Self {
+    pub fn saga<S: Saga<Command = Command, Local = Local, Reply = Reply>>(self) -> Self {
         self.register(Definition::<S>::build(Timing::default()))
     }
 
     /// Adds a saga as [`saga`](Self::saga) does, but with the waits and budgets of `timing` in place of the defaults.
-    pub fn saga_with<S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>>(
+    pub fn saga_with<S: Saga<Command = Command, Local = Local, Reply = Reply>>(
         self,
         timing: Timing,
     ) -> Self {
@@ -242,7 +189,7 @@ impl Service {
         self.register(definition)
     }
 
-    fn register<S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>>(
+    fn register<S: Saga<Command = Command, Local = Local, Reply = Reply>>(
         mut self,
         definition: std::result::Result<Definition<S>, DefinitionError>,
     ) -> Self {
@@ -258,33 +205,26 @@ impl Service {
         self
     }
 
-    fn declared_for(mut self, participant: &'static str) -> Self {
-        if let Some(last) = self.commands.last_mut() {
-            last.declared_for = Some(participant);
-        }
-        self
-    }
-
-    fn add<A: DeserializeOwned + Send + 'static, T: Returned>(
+    fn add<A: DeserializeOwned + Send + 'static, R, T: Returned>(
         mut self,
-        name: &'static str,
+        action: Action<A, R>,
         direction: Direction,
         handler: impl for<'a> Handler<'a, A, T>,
     ) -> Self {
         self.commands.push(Named {
-            name,
+            name: action.name,
             direction,
             handler: Arc::new(InTransaction(handler, PhantomData)),
             outside: None,
             shares_transactions: false,
-            declared_for: None,
+            declared_for: action.participant,
         });
         self
     }
 
-    fn add_outside<A, T: Returned, F: Future<Output = Result<T>> + Send>(
+    fn add_outside<A, R, T: Returned, F: Future<Output = Result<T>> + Send>(
         mut self,
-        name: &'static str,
+        action: Action<A, R>,
         direction: Direction,
         outside: &Outside,
         handler: impl Fn(OutsideCall, A) -> F + Send + Sync + 'static,
@@ -293,12 +233,12 @@ impl Service {
         A: DeserializeOwned + Send + 'static,
     {
         self.commands.push(Named {
-            name,
+            name: action.name,
             direction,
             handler: Arc::new(WithoutTransaction(handler, PhantomData)),
             outside: Some(outside.clone()),
             shares_transactions: false,
-            declared_for: None,
+            declared_for: action.participant,
         });
         self
     }

@@ -241,11 +241,9 @@ impl Service {
             return Err(invalid.into());
         }
         for (part, service) in self.parts() {
-            let mut declared = service
-                .commands
-                .iter()
-                .filter_map(|it| Some((it.name, it.declared_for?)));
-            if let Some((handler, other)) = declared.find(|it| it.1 != part) {
+            let mut handlers = service.commands.iter();
+            if let Some(named) = handlers.find(|named| named.declared_for != part) {
+                let (handler, other) = (named.name, named.declared_for);
                 return Err(format!(
                     "the handler {handler} is declared for {other}, but was added to {part}"
                 )

@@ -247,7 +247,7 @@ fn of_command(prefix: &str, command: Option<Command>) -> Vec<(String, String)> {
     let handler = format!("{}/{}", command.participant, command.name);
     let mut terms = vec![(format!("{prefix}handler"), handler)];
     match &command.payload {
-        _ if command.is_made_from_results() => {
+        _ if command.needs_results() => {
             terms.push((format!("{prefix}argument"), FROM_RESULTS.to_owned()));
         }
         Value::Null => {}

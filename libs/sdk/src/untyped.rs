@@ -6,6 +6,6 @@
 
 pub use crate::{
     action::Undo,
-    command::{Command, Reply, Sql},
+    command::{Command, Reply},
     participant::Decision,
 };

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use dbos::{DBOS, WorkflowRef};
 use tercet_sdk::{
-    Call, Config, Outside, Result, Running, Saga, Service, Step, Uuid,
+    Action, Call, Config, Local, Outcome, Outside, Result, Running, Saga, Service, Step, Uuid,
     sqlx::{self, PgPool},
-    untyped::{Command, Reply, Sql},
+    untyped::{Command, Reply},
 };
 use tercet_testbed::delay_proxy::DelayProxy;
 
@@ -173,7 +173,7 @@ impl Saga for Trip {
     const NAME: &str = "trip";
     type Data = ();
     type Command = Command;
-    type Local = Sql;
+    type Local = Local;
     type Reply = Reply;
 
     fn steps() -> Vec<Step<Self>> {
@@ -196,26 +196,26 @@ fn agency(config: Config, work: Work) -> Service {
     let service = Service::new(config)
         .state(work)
         .migration(TABLES)
-        .undo("cancel", cancel);
+        .handle_undo(Action::<()>::new("agency", "").undo("cancel"), cancel);
     if work != Work::Outside {
-        return service.command("book", book);
+        return service.handle(Action::new("agency", "book"), book);
     }
     // DBOS has no limit.
-    service.outside_command(
-        "book",
+    service.handle_outside(
+        Action::new("agency", "book"),
         &Outside::new().calls_max(128),
         |_, _: String| async {
             call_other_system().await;
-            Ok(Reply::done())
+            Ok(Outcome::Done(()))
         },
     )
 }
 
-async fn book(call: Call<'_>, _: String) -> Result<Reply> {
+async fn book(call: Call<'_>, _: String) -> Result<Outcome> {
     call.state::<Work>()?
         .in_transaction(call.db, call.id)
         .await?;
-    Ok(Reply::done())
+    Ok(Outcome::Done(()))
 }
 
 async fn cancel(call: Call<'_>, _: String) -> Result {

@@ -2,9 +2,9 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use tercet_sdk::{
+use tercet_sdk::{Local, Action, Outcome, 
     Call, Config, Result, Running, Saga, Service, Step, Uuid, Value, json,
-    untyped::{Command, Reply, Sql},
+    untyped::{Command, Reply},
 };
 use tercet_testbed::{kafka, postgres::TestDatabase};
 
@@ -21,7 +21,7 @@ impl Saga for Onboarding {
     /// `bad_undo`, the undo of `approve` has a payload that its participant rejects.
     type Data = Value;
     type Command = Command;
-    type Local = Sql;
+    type Local = Local;
     type Reply = Reply;
 
     fn steps() -> Vec<Step<Self>> {
@@ -34,25 +34,29 @@ impl Saga for Onboarding {
             Step::pivot(PIVOT, |data| work("office", PIVOT, data)),
             Step::retriable("send-mail", |data| work("crm", "send-mail", data)),
             Step::retriable("send-gift", |data| work("office", "send-gift", data)),
-            Step::retriable_local("activate", |_| Sql("SELECT $1::uuid, $2::jsonb")),
+            Step::retriable_local("activate", |_| Local::new(activate, ())),
         ]
     }
+}
+
+async fn activate(_: Call<'_>, (): ()) -> Result {
+    Ok(())
 }
 
 fn work(participant: &'static str, step: &str, data: &Value) -> Command {
     Command::new(participant, "work", json!([step, data]))
 }
 
-async fn handle(_: Call<'_>, (step, data): (String, Value)) -> Result<Reply> {
+async fn handle(_: Call<'_>, (step, data): (String, Value)) -> Result<Outcome<Value>> {
     let text = data["text"].as_str().unwrap();
     if data["fails"] == step {
         Err(format!("403 {text}").into())
     } else if data["refuses"] == step {
-        Ok(Reply::refused("NOT_ALLOWED", format!("no {text}")))
+        Ok(Outcome::refused("NOT_ALLOWED", format!("no {text}")))
     } else if data["waits"] == step {
-        Ok(Reply::waiting("APPROVAL"))
+        Ok(Outcome::waiting("APPROVAL"))
     } else {
-        Ok(Reply::Done(json!(format!("result {text}"))))
+        Ok(Outcome::Done(json!(format!("result {text}"))))
     }
 }
 
@@ -89,8 +93,8 @@ impl Services {
         let mut staff = service(staff).saga::<Onboarding>();
         let mut participants = Vec::new();
         for name in others {
-            let participant = service(name).command("work", handle);
-            let participant = participant.undo("undo", undo).start().await.unwrap();
+            let participant = service(name).handle(Action::new(name, "work"), handle);
+            let participant = participant.handle_undo(Action::<()>::new(name, "").undo("undo"), undo).start().await.unwrap();
             staff = staff.participant(name, participant.url());
             participants.push(participant);
         }

@@ -7,7 +7,7 @@ use tercet_sdk::{
     Action, Call, Config, Deployment, Local, Outcome, Outside,
     untyped::{Command, Reply},
 };
-use tercet_sdk::{Result, Running, Saga, Service, Step, json, untyped::Sql};
+use tercet_sdk::{Result, Running, Saga, Service, Step, json};
 use tercet_testbed::postgres::TestDatabase;
 
 use super::{
@@ -105,14 +105,14 @@ pub(super) async fn workspaces(scene: &Scene) -> (Running, TestDatabase) {
     (service.start().await.unwrap(), database)
 }
 
-/// The saga as it was released, without declarations.
+/// The saga's first version, whose first steps have no declarations.
 pub(super) struct First;
 
 impl Saga for First {
     const NAME: &str = "onboarding";
     type Data = String;
     type Command = Command;
-    type Local = Sql;
+    type Local = Local;
     type Reply = Reply;
 
     fn steps() -> Vec<Step<Self>> {
@@ -125,12 +125,9 @@ impl Saga for First {
             Step::compensatable("approve", |email: &String| office("ask", email))
                 .undo(|email: &String| office("withdraw", email))
                 .may_wait(Duration::from_hours(72)),
-            Step::pivot("workspace", |_| {
-                Command::new("workspaces", "make", json!({})).with_result("owner", "contact")
-            }),
-            Step::retriable("mail", |email: &String| {
-                office("mail", email).with_result("workspace", "workspace")
-            }),
+            MAKE.with_results(|_, results| Owner::new(results)).pivot(),
+            MAIL.with_results(|email: &String, results| Welcome::new(email, results))
+                .retriable(),
         ]
     }
 }

@@ -1,9 +1,9 @@
 //! An operator's commands on sagas that fail, with `TERCET_SAGAS_URL` alone.
 
 use serde_json::{Value, json};
-use tercet_sdk::{
+use tercet_sdk::{Local, Action, Outcome, 
     Call, Config, Result, Running, Saga, Service, Step, Uuid,
-    untyped::{Command, Reply, Sql},
+    untyped::{Command, Reply},
 };
 use tercet_testbed::{eventually, kafka, postgres::TestDatabase};
 
@@ -17,7 +17,7 @@ impl Saga for Hire {
     const NAME: &str = "hire";
     type Data = Value;
     type Command = Command;
-    type Local = Sql;
+    type Local = Local;
     type Reply = Reply;
 
     fn steps() -> Vec<Step<Self>> {
@@ -32,13 +32,13 @@ impl Saga for Hire {
 }
 
 /// A fault before the pivot is an error, and one after it a refusal.
-async fn run(call: Call<'_>, step: String) -> Result<Reply> {
+async fn run(call: Call<'_>, step: String) -> Result<Outcome<Value>> {
     let fault = sqlx::query("SELECT FROM faults WHERE subject_id = $1 AND step = $2");
     let fault = fault.bind(call.subject_id).bind(&step);
     match (fault.fetch_optional(call.db).await?, step.as_str()) {
-        (None, _) => Ok(Reply::Done(json!({ "number": 7, "accessToken": KEY }))),
+        (None, _) => Ok(Outcome::Done(json!({ "number": 7, "accessToken": KEY }))),
         (Some(_), "account") => Err("the directory answered 403".into()),
-        (Some(_), _) => Ok(Reply::refused(
+        (Some(_), _) => Ok(Outcome::refused(
             "NO_MAILBOX",
             "the mailbox is \u{1b}[2J full",
         )),
@@ -67,8 +67,8 @@ impl Company {
         };
         let office = service("office", &office_db)
             .migration("CREATE TABLE faults (subject_id uuid, step text)")
-            .command("run", run)
-            .undo("undo", undo);
+            .handle(Action::new("office", "run"), run)
+            .handle_undo(Action::<()>::new("office", "").undo("undo"), undo);
         let office = office.start().await.unwrap();
         let staff = service("staff", &staff_db).participant("office", office.url());
         Self {

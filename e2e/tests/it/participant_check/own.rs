@@ -1,7 +1,7 @@
 //! A participant of the SDK.
 
 use sqlx::PgPool;
-use tercet_sdk::{Call, Config, Result, Service, untyped::Reply};
+use tercet_sdk::{Action, Outcome, Call, Config, Result, Service, untyped::Reply};
 use tercet_testbed::{kafka, postgres::TestDatabase};
 
 use super::{
@@ -13,13 +13,13 @@ use crate::fixture;
 
 const HOLD: &str = r#"--name venue --command hold --undo release --payload "A1" --undo-payload 7"#;
 
-async fn hold(call: Call<'_>, seat: String) -> Result<Reply> {
+async fn hold(call: Call<'_>, seat: String) -> Result<Outcome> {
     if seat == "NONE" {
-        return Ok(Reply::refused("SOLD_OUT", "no seat is left"));
+        return Ok(Outcome::refused("SOLD_OUT", "no seat is left"));
     }
     let insert = sqlx::query("INSERT INTO holds VALUES ($1)").bind(&call.id);
     insert.execute(call.db).await?;
-    Ok(Reply::done())
+    Ok(Outcome::Done(()))
 }
 
 async fn release(call: Call<'_>, _: u32) -> Result {
@@ -28,8 +28,8 @@ async fn release(call: Call<'_>, _: u32) -> Result {
     Ok(())
 }
 
-async fn ask(_: Call<'_>, (): ()) -> Result<Reply> {
-    Ok(Reply::waiting("APPROVAL"))
+async fn ask(_: Call<'_>, (): ()) -> Result<Outcome> {
+    Ok(Outcome::waiting("APPROVAL"))
 }
 
 /// Runs `test` with the participant's URL, the variables of the check, and the participant's database.
@@ -43,9 +43,9 @@ fn with_venue(test: impl AsyncFnOnce(&str, &[(String, String)], &PgPool)) {
         let mut config = Config::new("venue", database.url(), &brokers);
         config.topic_prefix.clone_from(&prefix);
         let venue = Service::new(config)
-            .command("hold", hold)
-            .undo("release", release)
-            .command("ask", ask);
+            .handle(Action::new("venue", "hold"), hold)
+            .handle_undo(Action::<()>::new("venue", "").undo("release"), release)
+            .handle(Action::new("venue", "ask"), ask);
         let venue = venue.start().await.unwrap();
         let variables = [
             ("KAFKA_BROKERS".to_owned(), brokers),

@@ -13,7 +13,7 @@ use crate::store::STEP_RESULT;
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Details {
-    /// The saga's data, with what [`Saga::learn`](tercet_saga::Saga::learn) has added.
+    /// The saga's data, with what [`Saga::learn_from`](tercet_saga::Saga::learn_from) has added.
     pub data: Value,
     /// The reason why the saga compensates, if it does.
     pub failure: Option<Failure>,

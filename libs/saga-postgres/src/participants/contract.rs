@@ -21,20 +21,12 @@ pub trait Participants<S: Saga>: Send + Sync + 'static {
         command: Outgoing<S::Command>,
     ) -> impl Future<Output = Result<Ack, SendError>> + Send;
 
-    /// Parses an outcome into the saga's reply.
+    /// Parses an outcome into the saga's reply. With the saga's data, it can check that the outcome is about the same
+    /// things.
     ///
     /// # Errors
     /// The outcome can never be read, so the message belongs with the dead letters.
-    fn read(&self, outcome: &OutcomeEvent) -> Result<S::Reply, ReadError>;
-
-    /// Parses an outcome as [`read`](Self::read) does, with the saga's data. Implement it to check that the outcome is
-    /// about the same things.
-    ///
-    /// # Errors
-    /// The errors are those of [`read`](Self::read).
-    fn read_for(&self, outcome: &OutcomeEvent, _data: &S::Data) -> Result<S::Reply, ReadError> {
-        self.read(outcome)
-    }
+    fn read(&self, outcome: &OutcomeEvent, data: &S::Data) -> Result<S::Reply, ReadError>;
 
     /// Returns what to keep of the reply of a step that has succeeded. [`admin::results`](crate::admin::results)
     /// returns it by the step's name, from the transaction that applies the reply on.

@@ -58,7 +58,7 @@ where
         }))
     }
 
-    fn read(&self, outcome: &OutcomeEvent) -> Result<S::Reply, ReadError> {
+    fn read(&self, outcome: &OutcomeEvent, _: &S::Data) -> Result<S::Reply, ReadError> {
         serde_json::from_slice(&outcome.payload).map_err(|error| ReadError {
             what: format!("this is not a reply of {}", S::NAME),
             source: Some(error.into()),

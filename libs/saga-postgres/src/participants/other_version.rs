@@ -38,12 +38,8 @@ where
         self.participants.send(command).await
     }
 
-    fn read(&self, outcome: &OutcomeEvent) -> Result<S::Reply, ReadError> {
-        self.participants.read(outcome)
-    }
-
-    fn read_for(&self, outcome: &OutcomeEvent, data: &S::Data) -> Result<S::Reply, ReadError> {
-        self.participants.read_for(outcome, data)
+    fn read(&self, outcome: &OutcomeEvent, data: &S::Data) -> Result<S::Reply, ReadError> {
+        self.participants.read(outcome, data)
     }
 
     fn result_of(&self, reply: &S::Reply) -> Option<Value> {

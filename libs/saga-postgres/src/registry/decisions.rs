@@ -128,7 +128,7 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
             payload: decision.body.to_string().into_bytes(),
             headers: BTreeMap::new(),
         };
-        let reply = self.participants.read_for(&outcome, &stored.before.data);
+        let reply = self.participants.read(&outcome, &stored.before.data);
         reply.map_err(|source| Error::Unreadable { event_id, source })
     }
 }

@@ -297,7 +297,7 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
     ) -> Result<Change, Error> {
         let stored = Stored::<S>::read(row)?;
         let input = input.try_map(|outcome| {
-            let reply = self.participants.read_for(outcome, &stored.before.data);
+            let reply = self.participants.read(outcome, &stored.before.data);
             reply.map_err(|source| Error::Unreadable {
                 event_id: outcome.event_id,
                 source,

@@ -185,7 +185,7 @@ where
         }
     }
 
-    fn read(&self, outcome: &OutcomeEvent) -> Result<Reply, ReadError> {
+    fn read(&self, outcome: &OutcomeEvent, _: &Data) -> Result<Reply, ReadError> {
         match outcome.payload.as_slice() {
             b"DONE" => Ok(Reply::Done),
             b"REFUSED" => Ok(Reply::Refused),

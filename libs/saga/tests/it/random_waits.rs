@@ -63,7 +63,7 @@ impl<const HAS_DEADLINE: bool> Saga for Random<HAS_DEADLINE> {
         (0_u32..).zip(["a", "b", "c", "d", "e"]).map(step).collect()
     }
 
-    fn learn(holds: &mut bool, _: &Answer) {
+    fn learn_from(_: &str, holds: &mut bool, _: &Answer) {
         *holds = !*holds;
     }
 }

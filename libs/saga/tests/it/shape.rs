@@ -140,7 +140,7 @@ impl Saga for RandomSaga {
         SHAPE.with_borrow(|steps| steps.iter().zip(STEPS).map(step).collect())
     }
 
-    fn learn(data: &mut Data, _: &Reply) {
+    fn learn_from(_: &str, data: &mut Data, _: &Reply) {
         data.learned += 1;
     }
 

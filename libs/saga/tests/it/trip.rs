@@ -65,7 +65,7 @@ impl Saga for Trip {
         ]
     }
 
-    fn learn(data: &mut Data, reply: &Reply) {
+    fn learn_from(_: &str, data: &mut Data, reply: &Reply) {
         if let Reply::Seat(seat) = *reply {
             data.seat = Some(seat.to_owned());
         }

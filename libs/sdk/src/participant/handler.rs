@@ -53,12 +53,6 @@ impl<'a> Call<'a> {
         }
     }
 
-    /// Returns the step's result as [`result_for`](Self::result_for) does, with a type that nothing checks.
-    #[doc(hidden)]
-    pub fn result<T: DeserializeOwned>(&self) -> Result<Option<T>> {
-        typed(self.result.as_ref())
-    }
-
     /// Returns to an undo the result of its step, even if the saga never got the reply. Returns `None` if the step has
     /// no result.
     ///
@@ -68,7 +62,7 @@ impl<'a> Call<'a> {
         &self,
         _action: impl Into<Undo<A, R>>,
     ) -> Result<Option<R>> {
-        self.result()
+        typed(self.result.as_ref())
     }
 
     /// Returns a clone of the value of type `T` that was given to [`Service::state`](crate::Service::state).
@@ -102,12 +96,6 @@ impl OutsideCall {
         }
     }
 
-    /// Returns the step's result as [`result_for`](Self::result_for) does, with a type that nothing checks.
-    #[doc(hidden)]
-    pub fn result<T: DeserializeOwned>(&self) -> Result<Option<T>> {
-        typed(self.result.as_ref())
-    }
-
     /// Returns to an undo the result of its step, or `None` if no attempt has returned one. An attempt may still have
     /// taken effect, so the undo must then find that effect by [`id`](Self::id).
     ///
@@ -117,7 +105,7 @@ impl OutsideCall {
         &self,
         _action: impl Into<Undo<A, R>>,
     ) -> Result<Option<R>> {
-        self.result()
+        typed(self.result.as_ref())
     }
 
     /// Returns a clone of the value of type `T` that was given to [`Service::state`](crate::Service::state).
@@ -184,7 +172,7 @@ pub(crate) struct Named {
     pub(crate) outside: Option<Outside>,
     pub(crate) shares_transactions: bool,
     /// The participant that its declaration names.
-    pub(crate) declared_for: Option<&'static str>,
+    pub(crate) declared_for: &'static str,
 }
 
 impl Named {
@@ -244,12 +232,6 @@ pub(crate) struct WithoutTransaction<H, A>(pub(crate) H, pub(crate) PhantomData<
 /// What a handler returns: a command its reply, and an undo nothing.
 pub(crate) trait Returned: 'static {
     fn into_reply(self) -> Result<Reply>;
-}
-
-impl Returned for Reply {
-    fn into_reply(self) -> Result<Reply> {
-        Ok(self)
-    }
 }
 
 impl Returned for () {

@@ -8,9 +8,9 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::*;
-use crate::{
+use crate::{Local, Action, Outcome, 
     Call, Config, Running, Service, Step,
-    untyped::{Command, Reply, Sql},
+    untyped::{Command, Reply},
 };
 
 struct Errand;
@@ -19,7 +19,7 @@ impl Saga for Errand {
     const NAME: &str = "errand";
     type Data = u32;
     type Command = Command;
-    type Local = Sql;
+    type Local = Local;
     type Reply = Reply;
 
     fn steps() -> Vec<Step<Self>> {
@@ -27,10 +27,10 @@ impl Saga for Errand {
     }
 }
 
-async fn work(call: Call<'_>, (): ()) -> Result<Reply> {
+async fn work(call: Call<'_>, (): ()) -> Result<Outcome> {
     let gate = call.state::<CancellationToken>()?;
     gate.cancelled().await;
-    Ok(Reply::done())
+    Ok(Outcome::Done(()))
 }
 
 /// Its handler waits until the token is cancelled.
@@ -38,7 +38,7 @@ async fn desk() -> (TestDatabase, Running, CancellationToken) {
     let database = TestDatabase::from_sql("empty", &[]).await;
     let gate = CancellationToken::new();
     let service = Service::new(Config::new("desk", database.url(), "")).state(gate.clone());
-    let service = service.command("work", work).saga::<Errand>();
+    let service = service.handle(Action::new("desk", "work"), work).saga::<Errand>();
     (database, service.start().await.unwrap(), gate)
 }
 

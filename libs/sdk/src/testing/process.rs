@@ -88,7 +88,7 @@ type Participants = HashMap<&'static str, (Commands, Host)>;
 /// Blocks until the sagas have ended, or returns `None` after a crash.
 pub(super) fn run<S>(plan: &Plan<S>) -> Result<Option<Vec<SagaView>>>
 where
-    S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>,
+    S: Saga<Command = Command, Local = Local, Reply = Reply>,
 {
     let crash = CancellationToken::new();
     let (script, crashed) = (plan.script.clone(), crash.clone());
@@ -113,7 +113,7 @@ struct Process {
 impl Process {
     async fn start<S>(plan: &Plan<S>) -> Result<Self>
     where
-        S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>,
+        S: Saga<Command = Command, Local = Local, Reply = Reply>,
     {
         let transport = Arc::new(Direct {
             participants: OnceLock::new(),

@@ -43,7 +43,7 @@ impl Faults {
         check: impl AsyncFn(&Aftermath) -> Result,
     ) -> Result<usize>
     where
-        S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>,
+        S: Saga<Command = Command, Local = Local, Reply = Reply>,
     {
         run_all::<S>(self, data, Status::Completed, check).await
     }
@@ -59,7 +59,7 @@ impl Faults {
         check: impl AsyncFn(&Aftermath) -> Result,
     ) -> Result<usize>
     where
-        S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>,
+        S: Saga<Command = Command, Local = Local, Reply = Reply>,
     {
         run_all::<S>(self, data, Status::Compensated, check).await
     }
@@ -73,7 +73,7 @@ async fn run_all<S>(
     check: impl AsyncFn(&Aftermath) -> Result,
 ) -> Result<usize>
 where
-    S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>,
+    S: Saga<Command = Command, Local = Local, Reply = Reply>,
 {
     for step in faults.decisions.iter().map(|it| it.step) {
         if !S::steps().iter().any(|it| it.name() == step) {
@@ -114,7 +114,7 @@ struct Sweep<S: Saga, C> {
 
 impl<S, C> Sweep<S, C>
 where
-    S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>,
+    S: Saga<Command = Command, Local = Local, Reply = Reply>,
     C: AsyncFn(&Aftermath) -> Result,
 {
     /// The faults of handlers come first: they find most mistakes, and their names say where to look.
@@ -391,7 +391,7 @@ async fn without_panic(code: impl Future<Output = Result>) -> Result {
 /// Starts a process again after each crash. A thread of its own, because a crash halts the whole thread.
 async fn until_ended<S>(plan: Plan<S>) -> Result<Vec<SagaView>>
 where
-    S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>,
+    S: Saga<Command = Command, Local = Local, Reply = Reply>,
 {
     let (sender, ended) = oneshot::channel();
     std::thread::spawn(move || {

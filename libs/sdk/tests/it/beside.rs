@@ -4,12 +4,13 @@ use sqlx::{
     AssertSqlSafe, SqlStr,
     migrate::{Migration, MigrationType, Migrator},
 };
-use tercet_sdk::{
+use tercet_sdk::{Action, Outcome, 
     Call, Config, Result, Service, Step, Uuid,
-    untyped::{Reply, Sql},
+    untyped::Reply,
 };
 use tercet_testbed::postgres::{TestDatabase, create_roles, server_url};
 
+use crate::office::statement;
 use crate::office::{office, saga, until_status};
 
 const COLLIDING: &str = "CREATE TABLE sagas (id uuid, data jsonb);
@@ -22,26 +23,26 @@ const RESTRICTED: &str = "order_service";
 saga!(Note, version 1, Step::pivot("note", |it: &String| office("note", it)));
 saga!(Collide, version 2,
     Step::pivot("collide", |it: &String| office("collide", it)),
-    Step::retriable_local("save", |_| Sql("INSERT INTO sagas VALUES ($1, $2)")),
+    Step::retriable_local("save", |_| statement("INSERT INTO sagas VALUES ($1)")),
 );
 
-async fn note(call: Call<'_>, _: String) -> Result<Reply> {
+async fn note(call: Call<'_>, _: String) -> Result<Outcome> {
     let insert = sqlx::query("INSERT INTO notes DEFAULT VALUES");
     insert.execute(&mut *call.db).await?;
-    Ok(Reply::done())
+    Ok(Outcome::Done(()))
 }
 
-async fn collide(call: Call<'_>, _: String) -> Result<Reply> {
+async fn collide(call: Call<'_>, _: String) -> Result<Outcome> {
     let insert = sqlx::query("INSERT INTO outbox_events (note) VALUES ('')");
     insert.execute(&mut *call.db).await?;
-    Ok(Reply::done())
+    Ok(Outcome::Done(()))
 }
 
 fn participant(config: Config) -> Service {
     Service::new(config)
         .migration("CREATE TABLE notes (id serial)")
-        .command("note", note)
-        .command("collide", collide)
+        .handle(Action::new("office", "note"), note)
+        .handle(Action::new("office", "collide"), collide)
 }
 
 fn orchestrator(config: Config) -> Service {

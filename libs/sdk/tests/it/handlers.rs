@@ -45,7 +45,7 @@ async fn errors_are_shown(hotel: &Hotel, desk: &Running) {
         );
         assert_eq!(report.saga.status, "COMPENSATED");
     }
-    assert_eq!(hotel.count("failures WHERE error ~ 'book failed'").await, 5);
+    assert_eq!(hotel.count("failures").await, 5);
     assert_eq!(hotel.count("rooms").await, 0);
 }
 

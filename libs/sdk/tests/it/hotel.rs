@@ -5,18 +5,20 @@ use std::{
     time::Duration,
 };
 
-use tercet_sdk::{
+use tercet_sdk::{Local, Action, Outcome, 
     Call, Config, Failure, Outside, OutsideCall, Result, Running, Saga, Service, Step, Timing,
     Uuid, sqlx,
-    untyped::{Command, Reply, Sql},
+    untyped::{Command, Reply},
 };
 use tercet_testbed::{kafka, postgres::TestDatabase};
 
+use crate::office::{statement, statement_with};
+use crate::office::undo_named;
 use crate::office::until;
 
 const ROOMS: &str =
     "CREATE TABLE rooms (name text PRIMARY KEY, door int UNIQUE DEFERRABLE INITIALLY DEFERRED)";
-const FAILURES: &str = "CREATE TABLE failures (id uuid, reason text, error text)";
+const FAILURES: &str = "CREATE TABLE failures (id uuid, reason text)";
 
 /// The subjects of the mails that were sent.
 pub(crate) type Mails = Arc<Mutex<Vec<Uuid>>>;
@@ -27,7 +29,7 @@ impl Saga for Stay {
     const NAME: &str = "stay";
     type Data = String;
     type Command = Command;
-    type Local = Sql;
+    type Local = Local;
     type Reply = Reply;
 
     fn steps() -> Vec<Step<Self>> {
@@ -38,18 +40,17 @@ impl Saga for Stay {
             .undo(|room: &String| Command::new("hotel", "cancel", &**room))
             .may_wait(Duration::from_hours(24)),
             Step::pivot("mail", |_| Command::new("hotel", "mail", ())),
-            Step::retriable_local("confirm", |_| Sql("DELETE FROM failures WHERE id = $1")),
+            Step::retriable_local("confirm", |_| statement("DELETE FROM failures WHERE id = $1")),
         ]
     }
 
-    fn compensated(_: &String, _: &Failure) -> Option<Sql> {
-        Some(Sql(
-            "INSERT INTO failures VALUES ($1, $4->>'reason', $4->'errors'->>'book')",
-        ))
+    fn compensated(_: &String, failure: &Failure) -> Option<Local> {
+        let insert = "INSERT INTO failures VALUES ($1, $2)";
+        Some(statement_with(insert, &failure.reason))
     }
 }
 
-async fn book(call: Call<'_>, room: String) -> Result<Reply> {
+async fn book(call: Call<'_>, room: String) -> Result<Outcome> {
     let sql = match &*room {
         "panic" => panic!("a bug in the handler"),
         "no state" => call.state()?,
@@ -59,11 +60,11 @@ async fn book(call: Call<'_>, room: String) -> Result<Reply> {
     };
     match sqlx::query(sql).bind(&room).execute(call.db).await {
         Err(sqlx::Error::Database(error)) if error.is_unique_violation() => {
-            Ok(Reply::refused("TAKEN", "the room is taken"))
+            Ok(Outcome::refused("TAKEN", "the room is taken"))
         }
         Err(error) if room != "ignored" => Err(error.into()),
-        _ if room.starts_with("suite") => Ok(Reply::waiting("APPROVAL")),
-        _ => Ok(Reply::done()),
+        _ if room.starts_with("suite") => Ok(Outcome::waiting("APPROVAL")),
+        _ => Ok(Outcome::Done(())),
     }
 }
 
@@ -73,17 +74,17 @@ async fn cancel(call: Call<'_>, room: String) -> Result {
     Ok(())
 }
 
-async fn mail(call: OutsideCall, (): ()) -> Result<Reply> {
+async fn mail(call: OutsideCall, (): ()) -> Result<Outcome> {
     call.state::<Mails>()?.lock().unwrap().push(call.subject_id);
-    Ok(Reply::done())
+    Ok(Outcome::Done(()))
 }
 
 pub(crate) fn handlers(config: Config) -> Service {
     let service = Service::new(config)
         .migration(ROOMS)
-        .command("book", book)
-        .undo("cancel", cancel);
-    service.outside_command("mail", &Outside::new(), mail)
+        .handle(Action::new("hotel", "book"), book)
+        .handle_undo(undo_named("hotel", "cancel"), cancel);
+    service.handle_outside(Action::new("hotel", "mail"), &Outside::new(), mail)
 }
 
 pub(crate) struct Hotel {

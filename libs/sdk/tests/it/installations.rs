@@ -3,7 +3,7 @@
 use std::ops::RangeBounds;
 
 use tercet_connect::kafka::{KafkaSettings, Members};
-use tercet_sdk::{Call, Config, Result, Running, Service, Step, Uuid, sqlx, untyped::Reply};
+use tercet_sdk::{Action, Outcome, Call, Config, Result, Running, Service, Step, Uuid, sqlx, untyped::Reply};
 use tercet_testbed::{eventually, kafka, postgres::TestDatabase};
 
 use crate::{
@@ -13,8 +13,8 @@ use crate::{
 
 saga!(Errand, version 1, Step::pivot("greet", |it: &String| office("greet", it)));
 
-async fn greet(_: Call<'_>, _: String) -> Result<Reply> {
-    Ok(Reply::done())
+async fn greet(_: Call<'_>, _: String) -> Result<Outcome> {
+    Ok(Outcome::Done(()))
 }
 
 fn service(name: &'static str, database: &TestDatabase, prefix: &str) -> Service {
@@ -51,7 +51,7 @@ async fn members(prefix: &str, count: impl RangeBounds<usize>) -> Vec<String> {
 #[tokio::test]
 #[ignore = "slow: make test-all"]
 async fn second_orchestrator_stays_out_of_the_group() {
-    let office = Office::open(|it| it.command("greet", greet)).await;
+    let office = Office::open(|it| it.handle(Action::new("office", "greet"), greet)).await;
     let first = office.desk(Service::saga::<Errand>).await;
     let only_first = members(&office.prefix, 1..).await;
     let new = TestDatabase::from_sql("empty", &[]).await;
@@ -84,7 +84,7 @@ async fn second_orchestrator_stays_out_of_the_group() {
 #[tokio::test]
 #[ignore = "slow: make test-all"]
 async fn stopped_participant_keeps_its_topic_without_outbox_rows() {
-    let office = Office::open(|it| it.command("greet", greet)).await;
+    let office = Office::open(|it| it.handle(Action::new("office", "greet"), greet)).await;
     let desk = office.desk(Service::saga::<Errand>).await;
     complete(&desk).await;
     desk.stop().await.unwrap();
@@ -96,7 +96,7 @@ async fn stopped_participant_keeps_its_topic_without_outbox_rows() {
         sqlx::raw_sql("TRUNCATE tercet_sdk.outbox_events, tercet_sdk.outbox_pending CASCADE");
     purge.execute(office.databases[0].pool()).await.unwrap();
 
-    let on = |it: &TestDatabase| service("office", it, &office.prefix).command("greet", greet);
+    let on = |it: &TestDatabase| service("office", it, &office.prefix).handle(Action::new("office", "greet"), greet);
     let other = TestDatabase::from_sql("empty", &[]).await;
     let error = refusal(on(&other)).await;
     assert!(error.contains(&topic), "{error}");

@@ -2,10 +2,13 @@
 
 use std::time::Duration;
 
-use tercet_sdk::{
+use tercet_sdk::{Local, Action, Outcome, 
     Call, Config, Failure, Result, Running, Saga, SagaView, Service, Step, Timing, Uuid, sqlx,
-    untyped::{Command, Reply, Sql},
+    untyped::{Command, Reply},
 };
+
+use crate::office::{statement, statement_with};
+use crate::office::undo_named;
 use tercet_testbed::{eventually, kafka, postgres::TestDatabase};
 
 pub(crate) const TIMEOUT: Duration = Duration::from_mins(1);
@@ -17,7 +20,7 @@ impl Saga for Loan {
     const NAME: &str = "loan";
     type Data = String;
     type Command = Command;
-    type Local = Sql;
+    type Local = Local;
     type Reply = Reply;
 
     fn steps() -> Vec<Step<Self>> {
@@ -30,14 +33,14 @@ impl Saga for Loan {
             Step::pivot("hand-over", |title: &String| {
                 Command::new("shelf", "hand-over", &**title)
             }),
-            Step::retriable_local("note", |_| {
-                Sql("INSERT INTO loans VALUES ($1, $2 #>> '{}')")
+            Step::retriable_local("note", |title: &String| {
+                statement_with("INSERT INTO loans VALUES ($1, $2)", title)
             }),
         ]
     }
 
-    fn compensated(_: &String, _: &Failure) -> Option<Sql> {
-        Some(Sql("INSERT INTO loans VALUES ($1, 'none')"))
+    fn compensated(_: &String, _: &Failure) -> Option<Local> {
+        Some(statement("INSERT INTO loans VALUES ($1, 'none')"))
     }
 }
 
@@ -47,15 +50,15 @@ async fn note(call: Call<'_>, what: &str) -> Result {
     Ok(())
 }
 
-async fn take(call: Call<'_>, title: String) -> Result<Reply> {
+async fn take(call: Call<'_>, title: String) -> Result<Outcome> {
     if title == "missing" {
-        return Ok(Reply::refused("MISSING", "it is not on the shelf"));
+        return Ok(Outcome::refused("MISSING", "it is not on the shelf"));
     }
     note(call, "taken").await?;
     match title.as_str() {
-        "rare" => Ok(Reply::waiting("APPROVAL")),
+        "rare" => Ok(Outcome::waiting("APPROVAL")),
         "cursed" => Err("a bug".into()),
-        _ => Ok(Reply::done()),
+        _ => Ok(Outcome::Done(())),
     }
 }
 
@@ -63,13 +66,13 @@ async fn put_back(call: Call<'_>, _: String) -> Result {
     note(call, "put back").await
 }
 
-async fn hand_over(call: Call<'_>, title: String) -> Result<Reply> {
+async fn hand_over(call: Call<'_>, title: String) -> Result<Outcome> {
     match title.as_str() {
-        "damaged" => return Ok(Reply::refused("DAMAGED", "it falls apart")),
-        "heavy" => return Ok(Reply::waiting("FORKLIFT")),
+        "damaged" => return Ok(Outcome::refused("DAMAGED", "it falls apart")),
+        "heavy" => return Ok(Outcome::waiting("FORKLIFT")),
         _ => note(call, "handed over").await?,
     }
-    Ok(Reply::done())
+    Ok(Outcome::Done(()))
 }
 
 pub(crate) struct Library {
@@ -120,9 +123,9 @@ impl Library {
         };
         let shelf = Service::new(shelf)
             .migration("CREATE TABLE journal (seq serial, id text, what text)")
-            .command("take", take)
-            .undo("put-back", put_back)
-            .command("hand-over", hand_over);
+            .handle(Action::new("shelf", "take"), take)
+            .handle_undo(undo_named("shelf", "put-back"), put_back)
+            .handle(Action::new("shelf", "hand-over"), hand_over);
         let shelf = shelf.start().await.unwrap();
         let mut desk = Config::new("desk", databases[1].url(), &kafka::brokers());
         desk.topic_prefix.clone_from(&prefix);

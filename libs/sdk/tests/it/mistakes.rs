@@ -14,12 +14,15 @@ use sqlx::{
     postgres::PgConnectOptions,
     query, query_as, query_scalar,
 };
-use tercet_sdk::{
+use tercet_sdk::{Local, Action, Outcome, 
     Call, Config, Failure, Outside, OutsideCall, Result, Saga, Service, Status, Step, Uuid, Value,
     fault_point,
     testing::{Aftermath, Faults, Setup},
-    untyped::{Command, Decision, Reply, Sql},
+    untyped::{Command, Decision, Reply},
 };
+
+use crate::office::statement;
+use crate::office::undo_named;
 use tercet_testbed::postgres::server_url;
 
 use self::Mistake as M;
@@ -238,7 +241,7 @@ impl Saga for Booking {
     const NAME: &str = "booking";
     type Data = Mistake;
     type Command = Command;
-    type Local = Sql;
+    type Local = Local;
     type Reply = Reply;
 
     fn steps() -> Vec<Step<Self>> {
@@ -249,16 +252,18 @@ impl Saga for Booking {
             Step::compensatable("pay", |_: &M| command("charge")).undo(|_: &M| command("refund")),
             Step::pivot("issue", |_: &M| command("issue")),
             Step::retriable_local("confirm", |_: &M| {
-                Sql("UPDATE sagas SET state = 'confirmed' WHERE booking = $1")
+                statement("UPDATE sagas SET state = 'confirmed' WHERE booking = $1")
             }),
         ]
     }
 
-    fn compensated(mistake: &Mistake, _: &Failure) -> Option<Sql> {
-        let cancel = Sql("UPDATE sagas SET state = 'cancelled' WHERE booking = $1");
+    fn compensated(mistake: &Mistake, _: &Failure) -> Option<Local> {
+        let cancel = statement("UPDATE sagas SET state = 'cancelled' WHERE booking = $1");
         (*mistake != M::NoCompensated).then_some(cancel)
     }
 }
+
+const CHARGE: Action<(), String> = Action::new("venue", "charge");
 
 fn command(handler: &'static str) -> Command {
     Command::new("venue", handler, Value::Null)
@@ -272,20 +277,20 @@ fn venue(config: Config, mistake: Mistake) -> Service {
     let service = Service::new(config)
         .migration(VENUE)
         .state(mistake)
-        .command("hold", hold)
-        .undo("release", release)
-        .outside_undo("refund", &bank, |call, (): ()| ready(refund(&call)))
-        .command("issue", issue);
+        .handle(Action::new("venue", "hold"), hold)
+        .handle_undo(undo_named("venue", "release"), release)
+        .handle_outside_undo(undo_named("venue", "refund"), &bank, |call, (): ()| ready(refund(&call)))
+        .handle(Action::new("venue", "issue"), issue);
     let inside = |call: Call<'_>, (): ()| ready(charge(&call.state::<World>().unwrap(), &call.id));
     let outside =
         |call: OutsideCall, (): ()| ready(charge(&call.state::<World>().unwrap(), &call.id));
     match mistake {
-        M::CallInTransaction => service.command("charge", inside),
-        _ => service.outside_command("charge", &bank, outside),
+        M::CallInTransaction => service.handle(CHARGE, inside),
+        _ => service.handle_outside(CHARGE, &bank, outside),
     }
 }
 
-async fn hold(call: Call<'_>, (): ()) -> Result<Reply> {
+async fn hold(call: Call<'_>, (): ()) -> Result<Outcome> {
     let world: World = call.state()?;
     let read = query_scalar(match world.mistake {
         M::ReadThenWrite => "SELECT free FROM stock",
@@ -302,11 +307,11 @@ async fn hold(call: Call<'_>, (): ()) -> Result<Reply> {
         insert.execute(&mut *call.db).await?;
     }
     if free == 0 {
-        return Ok(Reply::refused("SOLD_OUT", "no seat is free"));
+        return Ok(Outcome::refused("SOLD_OUT", "no seat is free"));
     }
     let take = query("UPDATE stock SET free = $1").bind(free - 1);
     take.execute(call.db).await?;
-    Ok(Reply::waiting("APPROVAL"))
+    Ok(Outcome::waiting("APPROVAL"))
 }
 
 async fn decide(world: World, mut decision: Decision) -> Result {
@@ -340,7 +345,7 @@ async fn free_seat(db: &mut PgConnection, id: &str, mistake: Mistake) -> Result 
     Ok(())
 }
 
-fn charge(world: &World, id: &str) -> Result<Reply> {
+fn charge(world: &World, id: &str) -> Result<Outcome<String>> {
     let key = match world.mistake {
         M::NewKeyPerAttempt => Uuid::now_v7().to_string(),
         _ => id.to_owned(),
@@ -349,15 +354,15 @@ fn charge(world: &World, id: &str) -> Result<Reply> {
     match (world.charge(&key), world.mistake) {
         (Ok(Charge::Declined), _)
         | (Ok(Charge::Duplicate), M::RefusalsDoNotCover)
-        | (Err(_), M::ErrorAsRefusal) => Ok(Reply::refused("DECLINED", "not paid")),
-        (Ok(_), _) | (Err(_), M::ErrorAsSuccess) => Reply::done_with(key),
+        | (Err(_), M::ErrorAsRefusal) => Ok(Outcome::refused("DECLINED", "not paid")),
+        (Ok(_), _) | (Err(_), M::ErrorAsSuccess) => Ok(Outcome::Done(key)),
         (Err(error), _) => Err(error),
     }
 }
 
 fn refund(call: &OutsideCall) -> Result {
     let world: World = call.state()?;
-    let has_result = call.result::<String>()?.is_some();
+    let has_result = call.result_for(CHARGE)?.is_some();
     let is_charged = world.memory().charges.contains_key(&call.id);
     let has_called = world.memory().has_called;
     match world.mistake {
@@ -376,10 +381,10 @@ fn refund(call: &OutsideCall) -> Result {
     }
 }
 
-async fn issue(call: Call<'_>, (): ()) -> Result<Reply> {
+async fn issue(call: Call<'_>, (): ()) -> Result<Outcome> {
     let insert = query("INSERT INTO outbox_events (ticket) VALUES ($1)").bind(call.subject_id);
     insert.execute(call.db).await?;
-    Ok(Reply::done())
+    Ok(Outcome::Done(()))
 }
 
 /// The settings of one sweep, and the stand-in for a bank.

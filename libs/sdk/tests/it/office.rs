@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use tercet_protocol::v1::{self as pb, saga_admin_service_client::SagaAdminServiceClient};
-use tercet_sdk::{Config, Report, Running, SagaView, Service, Timing, Uuid};
+use tercet_sdk::{Action, Call, Config, Local, Report, Running, SagaView, Service, Timing, Uuid, untyped::Undo};
 use tercet_service_kit::client::{channel, request};
 use tercet_testbed::{eventually, kafka, postgres::TestDatabase};
 
@@ -19,7 +19,7 @@ macro_rules! saga {
             const VERSION: u32 = $version;
             type Data = String;
             type Command = tercet_sdk::untyped::Command;
-            type Local = tercet_sdk::untyped::Sql;
+            type Local = tercet_sdk::Local;
             type Reply = tercet_sdk::untyped::Reply;
 
             fn steps() -> Vec<tercet_sdk::Step<Self>> {
@@ -32,6 +32,26 @@ pub(crate) use saga;
 
 pub(crate) fn office(handler: &'static str, text: &str) -> tercet_sdk::untyped::Command {
     tercet_sdk::untyped::Command::new("office", handler, text)
+}
+
+/// Declares an undo by its name alone, for a step without a result.
+pub(crate) fn undo_named<A>(participant: &'static str, name: &'static str) -> Undo<A> {
+    Action::<()>::new(participant, name).undo(name)
+}
+
+/// A local step that runs `sql` with the subject's id as `$1`.
+pub(crate) fn statement(sql: &'static str) -> Local {
+    statement_with(sql, "")
+}
+
+/// The same, with `text` as `$2`.
+pub(crate) fn statement_with(sql: &'static str, text: &str) -> Local {
+    async fn run(call: Call<'_>, (sql, text): (&'static str, String)) -> tercet_sdk::Result {
+        let query = sqlx::query(sql).bind(call.subject_id).bind(text);
+        query.execute(call.db).await?;
+        Ok(())
+    }
+    Local::new(run, (sql, text.to_owned()))
 }
 
 /// Commands are repeated soon, and the third error gives a step up.

@@ -7,10 +7,11 @@ use std::{
     time::Duration,
 };
 
-use tercet_sdk::{Call, Outside, OutsideCall, Result, Running, Step, Uuid, untyped::Reply};
+use tercet_sdk::{Action, Outcome, Call, Outside, OutsideCall, Result, Running, Step, Uuid, Value, untyped::Reply};
 use tercet_testbed::eventually;
 use tokio::sync::Semaphore;
 
+use crate::office::undo_named;
 use crate::{
     library::TIMEOUT,
     office::{Office, office, quick, report, retry, saga, until, until_shown, until_status},
@@ -45,8 +46,8 @@ impl Bank {
             ready(Ok(()))
         };
         let office = Office::open(|service| {
-            let service = service.outside_command("charge", outside, charge);
-            service.undo("refund", refund).command("ship", ship)
+            let service = service.handle_outside(Action::new("office", "charge"), outside, charge);
+            service.handle_undo(undo_named("office", "refund"), refund).handle(Action::new("office", "ship"), ship)
         });
         let office = office.await;
         let desk = office.desk(|service| {
@@ -58,7 +59,7 @@ impl Bank {
         (office, desk)
     }
 
-    async fn charge(&self, call: OutsideCall) -> Result<Reply> {
+    async fn charge(&self, call: OutsideCall) -> Result<Outcome<Value>> {
         self.calls.lock().unwrap().push(("charge", call.id));
         let answer = {
             let mut answers = self.answers.lock().unwrap();
@@ -69,13 +70,13 @@ impl Bank {
             }
         };
         match answer {
-            "done" => Ok(Reply::done()),
+            "done" => Ok(Outcome::Done(Value::Null)),
             "refuse" => {
                 let _turn = self.refusing.lock().await;
-                Ok(Reply::refused("DECLINED", "the card is declined"))
+                Ok(Outcome::refused("DECLINED", "the card is declined"))
             }
             "panic" => panic!("a bug in the handler"),
-            "nul" => Reply::done_with("\0"),
+            "nul" => Ok(Outcome::Done("\0".into())),
             error => Err(error.into()),
         }
     }
@@ -99,8 +100,8 @@ impl Bank {
     }
 }
 
-async fn ship(_: Call<'_>, _: String) -> Result<Reply> {
-    Ok(Reply::done())
+async fn ship(_: Call<'_>, _: String) -> Result<Outcome> {
+    Ok(Outcome::Done(()))
 }
 
 async fn start<S: tercet_sdk::Saga<Data = String>>(desk: &Running) -> Uuid {
@@ -196,15 +197,15 @@ async fn slow_calls_hold_no_connection_and_keep_their_limit() {
     let charge = move |_, _: String| {
         *counter.lock().unwrap() += 1;
         let released = Arc::clone(&released);
-        async move { Ok(released.acquire().await.map(|_| Reply::done())?) }
+        async move { Ok(released.acquire().await.map(|_| Outcome::Done(()))?) }
     };
     let outside = Outside::new()
         .calls_max(CALLS_MAX)
         .timeout(Duration::from_hours(1));
     let office = Office::open(|service| {
         service
-            .outside_command("charge", &outside, charge)
-            .command("ship", ship)
+            .handle_outside(Action::new("office", "charge"), &outside, charge)
+            .handle(Action::new("office", "ship"), ship)
     });
     let office = office.await;
     let desk = office

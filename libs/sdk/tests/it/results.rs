@@ -1,20 +1,23 @@
 //! What steps, undos and the starting program get to know.
 
 use serde::{Deserialize, Serialize};
-use tercet_sdk::{
-    Call, Failure, Result, Running, Step, Uuid, Value, json, sqlx,
-    untyped::{Command, Reply, Sql},
+use tercet_sdk::{Action, Outcome, 
+    Call, Failure, Local, Result, Running, Step, Uuid, Value, json, sqlx,
 };
 
+use crate::office::undo_named;
 use crate::office::{Office, office, quick, report, saga, until};
+
+const PICK: Action<String, Car> = Action::new("office", "pick");
+const HAND_OVER: Action<HandOver, String> = Action::new("office", "hand-over");
 
 saga!(Rent, version 1,
     Step::compensatable("pick", |it: &String| office("pick", it)).undo(|it: &String| office("put-back", it)),
-    Step::pivot("hand-over", |it: &String| {
-        let step = if it == "typo" { "pik" } else { "pick" };
-        Command::new("office", "hand-over", json!({ "to": it })).with_result("car", step)
-    }),
-    Step::retriable_local("note", |_| Sql("INSERT INTO rentals VALUES ($1, $3)")),
+    HAND_OVER.with_results(|to: &String, results| {
+        let pick = if to == "typo" { PICK.as_step("pik") } else { PICK };
+        Ok(HandOver { to: to.clone(), car: results.of(pick)? })
+    }).pivot(),
+    Step::retriable_local("note", |_| Local::with_results(note, |results| Ok((results.of(PICK)?, results.of(HAND_OVER)?)))),
 );
 saga!(Wait, version 2,
     Step::compensatable("wait", |it: &String| office("wait", it))
@@ -27,23 +30,23 @@ struct Car {
     plate: String,
 }
 
-#[derive(Deserialize)]
+#[derive(Serialize, Deserialize)]
 struct HandOver {
     to: String,
     car: Car,
 }
 
-async fn pick(_: Call<'_>, to: String) -> Result<Reply> {
+async fn pick(_: Call<'_>, to: String) -> Result<Outcome<Car>> {
     if to == "forbidden" {
         return Err("403 Forbidden for Authorization: Bearer hunter2".into());
     }
-    Reply::done_with(Car {
+    Ok(Outcome::Done(Car {
         plate: "B-1".into(),
-    })
+    }))
 }
 
 async fn put_back(call: Call<'_>, _: String) -> Result {
-    let plate = call.result::<Car>()?.map(|car| car.plate);
+    let plate = call.result_for(PICK)?.map(|car| car.plate);
     let insert = sqlx::query("INSERT INTO put_back VALUES ($1, $2)");
     insert
         .bind(call.subject_id)
@@ -53,28 +56,35 @@ async fn put_back(call: Call<'_>, _: String) -> Result {
     Ok(())
 }
 
-async fn hand_over(_: Call<'_>, HandOver { to, car }: HandOver) -> Result<Reply> {
+async fn hand_over(_: Call<'_>, HandOver { to, car }: HandOver) -> Result<Outcome<String>> {
     if to == "child" {
-        return Ok(Reply::refused(
+        return Ok(Outcome::refused(
             "TOO_YOUNG",
             format!("{} needs a licence", car.plate),
         ));
     }
-    Reply::done_with(format!("key of {}", car.plate))
+    Ok(Outcome::Done(format!("key of {}", car.plate)))
 }
 
-async fn wait(_: Call<'_>, _: String) -> Result<Reply> {
-    Ok(Reply::waiting("APPROVAL"))
+async fn note(call: Call<'_>, results: (Car, String)) -> Result {
+    let insert = sqlx::query("INSERT INTO rentals VALUES ($1, $2)");
+    let insert = insert.bind(call.subject_id).bind(json!(results));
+    insert.execute(call.db).await?;
+    Ok(())
+}
+
+async fn wait(_: Call<'_>, _: String) -> Result<Outcome> {
+    Ok(Outcome::waiting("APPROVAL"))
 }
 
 async fn open() -> (Office, Running) {
     let office = Office::open(|service| {
         service
             .migration("CREATE TABLE put_back (subject uuid, plate text)")
-            .command("pick", pick)
-            .undo("put-back", put_back)
-            .command("hand-over", hand_over)
-            .command("wait", wait)
+            .handle(PICK, pick)
+            .handle_undo(undo_named("office", "put-back"), put_back)
+            .handle(HAND_OVER, hand_over)
+            .handle(Action::new("office", "wait"), wait)
     });
     let office = office.await;
     let desk = office.desk(|service| {
@@ -96,15 +106,16 @@ async fn later_steps_undos_and_the_report_get_results() {
     let (office, desk) = open().await;
     let rented = rent(&desk, "adult").await;
     assert_eq!(rented.data::<String>().unwrap(), "adult");
-    assert_eq!(rented.result::<Car>("pick").unwrap().unwrap().plate, "B-1");
-    assert_eq!(rented.result::<Car>("note").unwrap(), None);
-    let wrong_type = rented.result::<Car>("hand-over").unwrap_err().to_string();
+    let car_of = |step| rented.results.get(PICK.as_step(step));
+    assert_eq!(car_of("pick").unwrap().unwrap().plate, "B-1");
+    assert_eq!(car_of("note").unwrap(), None);
+    let wrong_type = car_of("hand-over").unwrap_err().to_string();
     assert!(
         wrong_type.contains("is no") && wrong_type.contains("Car"),
         "{wrong_type}"
     );
     let noted = sqlx::query_scalar::<_, Value>("SELECT results FROM rentals").fetch_one(desk.db());
-    let results = json!({ "pick": { "plate": "B-1" }, "hand-over": "key of B-1" });
+    let results = json!([{ "plate": "B-1" }, "key of B-1"]);
     assert_eq!(noted.await.unwrap(), results);
     let timeline = desk.timeline(&rented.saga).await.unwrap();
     assert!(timeline.iter().all(|line| !line.detail.contains("B-1")));
@@ -120,7 +131,7 @@ async fn later_steps_undos_and_the_report_get_results() {
 
     let typo = rent(&desk, "typo").await.stuck_cause.unwrap();
     assert!(
-        typo.contains("names pik, which is no earlier step"),
+        typo.contains("the step pik has no result"),
         "{typo}"
     );
     office.close(desk).await;

@@ -8,7 +8,7 @@ use tercet_protocol::{
     command::command_id,
     v1::{self as pb, Direction, participant_service_client::ParticipantServiceClient},
 };
-use tercet_sdk::{
+use tercet_sdk::{Action, Outcome, 
     Call, Config, Failure, Result, Running, Service, Step, Timing, Uuid, untyped::Reply,
 };
 use tercet_service_kit::client::{channel, request};
@@ -19,6 +19,7 @@ use tercet_testbed::{
 };
 use tonic::{Code, Status};
 
+use crate::office::undo_named;
 use crate::{
     library::TIMEOUT,
     office::{office, quick, report, saga, until, until_status},
@@ -34,12 +35,12 @@ saga!(Errand, version 1,
     Step::pivot("pay", |_: &String| office("take", "now")),
 );
 
-async fn take(call: Call<'_>, when: String) -> Result<Reply> {
+async fn take(call: Call<'_>, when: String) -> Result<Outcome> {
     let insert = sqlx::query("INSERT INTO journal VALUES ('taken')");
     insert.execute(call.db).await?;
     Ok(match when.as_str() {
-        "later" => Reply::waiting("APPROVAL"),
-        _ => Reply::done(),
+        "later" => Outcome::waiting("APPROVAL"),
+        _ => Outcome::Done(()),
     })
 }
 
@@ -55,8 +56,8 @@ fn participant(database: &TestDatabase, retention: Option<Duration>) -> Service 
     config.retention = retention;
     Service::new(config)
         .migration("CREATE TABLE journal (entry text)")
-        .command("take", take)
-        .undo("put-back", put_back)
+        .handle(Action::new("office", "take"), take)
+        .handle_undo(undo_named("office", "put-back"), put_back)
 }
 
 async fn run(db: &PgPool, sql: &str) {

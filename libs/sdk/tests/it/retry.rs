@@ -5,7 +5,7 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-use tercet_sdk::{Call, Step, Uuid, untyped::Reply};
+use tercet_sdk::{Action, Outcome, Call, Step, Uuid, untyped::Reply};
 
 use crate::office::{Office, office, quick, report, retry, saga};
 
@@ -19,11 +19,11 @@ async fn each_retry_of_a_refused_step_runs_its_handler_again() {
         let mut ids = seen.lock().unwrap();
         ids.push(call.id);
         ready(Ok(match ids.len() {
-            3 => Reply::done(),
-            time => Reply::refused("NO_SENDER", format!("refusal {time}")),
+            3 => Outcome::Done(()),
+            time => Outcome::refused("NO_SENDER", format!("refusal {time}")),
         }))
     };
-    let office = Office::open(|service| service.command("mail", mail)).await;
+    let office = Office::open(|service| service.handle(Action::new("office", "mail"), mail)).await;
     let desk = office
         .desk(|service| service.saga_with::<Notify>(quick()))
         .await;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use tercet_protocol::v1::{self as pb, saga_admin_service_client::SagaAdminServiceClient};
-use tercet_sdk::{
+use tercet_sdk::{Action, Outcome, 
     Call, Config, Outside, OutsideCall, Result, Running, Saga, Service, Step, Timing, Uuid, sqlx,
     untyped::Reply,
 };
@@ -11,6 +11,7 @@ use tercet_service_kit::client::{channel, request};
 use tercet_testbed::{eventually, kafka};
 use tokio::net::TcpSocket;
 
+use crate::office::undo_named;
 use crate::{
     library::TIMEOUT,
     office::{Office, office, quick, report, saga, until, until_status},
@@ -30,19 +31,19 @@ saga!(Refused, version 4,
     Step::pivot("pay", |it: &String| office("refuse", it)),
 );
 
-async fn refuse(_: Call<'_>, _: String) -> Result<Reply> {
-    Ok(Reply::refused("DECLINED", "the card is declined"))
+async fn refuse(_: Call<'_>, _: String) -> Result<Outcome> {
+    Ok(Outcome::refused("DECLINED", "the card is declined"))
 }
 
-async fn ask(_: Call<'_>, _: String) -> Result<Reply> {
-    Ok(Reply::waiting("APPROVAL"))
+async fn ask(_: Call<'_>, _: String) -> Result<Outcome> {
+    Ok(Outcome::waiting("APPROVAL"))
 }
 
-async fn succeed(_: Call<'_>, _: String) -> Result<Reply> {
-    Ok(Reply::done())
+async fn succeed(_: Call<'_>, _: String) -> Result<Outcome> {
+    Ok(Outcome::Done(()))
 }
 
-async fn fail(_: OutsideCall, _: String) -> Result<Reply> {
+async fn fail(_: OutsideCall, _: String) -> Result<Outcome> {
     Err("504".into())
 }
 
@@ -52,11 +53,11 @@ async fn undo(_: Call<'_>, _: String) -> Result {
 
 fn handlers(service: Service) -> Service {
     service
-        .command("ask", ask)
-        .command("do", succeed)
-        .command("refuse", refuse)
-        .outside_command("fail", &Outside::new(), fail)
-        .undo("undo", undo)
+        .handle(Action::new("office", "ask"), ask)
+        .handle(Action::new("office", "do"), succeed)
+        .handle(Action::new("office", "refuse"), refuse)
+        .handle_outside(Action::new("office", "fail"), &Outside::new(), fail)
+        .handle_undo(undo_named("office", "undo"), undo)
 }
 
 /// Commands are repeated soon, with the default limit of errors.

@@ -7,12 +7,13 @@ use std::{
     time::Duration,
 };
 
-use tercet_sdk::{
+use tercet_sdk::{Action, Outcome, 
     Call, Outside, OutsideCall, Result, Service, Status, Step, Uuid, testing::Faults,
     untyped::Reply,
 };
 use tercet_testbed::postgres::server_url;
 
+use crate::office::undo_named;
 use crate::office::{office, saga};
 
 saga!(SignUp, version 1,
@@ -22,6 +23,8 @@ saga!(SignUp, version 1,
 );
 
 /// The subjects of which a third party has a contact.
+const CREATE: Action<String, Uuid> = Action::new("office", "create");
+
 type Contacts = Arc<Mutex<BTreeSet<Uuid>>>;
 
 async fn sweep(contacts: &Contacts, handlers: impl FnOnce(Service) -> Service) -> Result<usize> {
@@ -41,14 +44,14 @@ async fn outside_call_in_a_transactions_handler_is_found() {
     let (adding, removing) = (Arc::clone(&contacts), Arc::clone(&contacts));
     let create = move |call: Call<'_>, _: String| {
         adding.lock().unwrap().insert(call.subject_id);
-        ready(Ok(Reply::done()))
+        ready(Ok(Outcome::Done(())))
     };
     let delete = move |call: Call<'_>, _: String| {
         removing.lock().unwrap().remove(&call.subject_id);
         ready(Ok(()))
     };
     let found = sweep(&contacts, |service| {
-        service.command("create", create).undo("delete", delete)
+        service.handle(Action::new("office", "create"), create).handle_undo(undo_named("office", "delete"), delete)
     });
     let found = found.await.unwrap_err().to_string();
     for expected in [
@@ -67,10 +70,10 @@ async fn undo_that_relies_on_its_steps_result_is_found() {
         let (adding, removing) = (Arc::clone(&contacts), Arc::clone(&contacts));
         let create = move |call: OutsideCall, _: String| {
             adding.lock().unwrap().insert(call.subject_id);
-            ready(Ok(Reply::waiting("CONFIRMATION")))
+            ready(Ok(Outcome::waiting("CONFIRMATION")))
         };
         let delete = move |call: OutsideCall, _: String| {
-            if !needs_result || call.result::<Uuid>().unwrap().is_some() {
+            if !needs_result || call.result_for(CREATE).unwrap().is_some() {
                 removing.lock().unwrap().remove(&call.subject_id);
             }
             ready(Ok(()))
@@ -78,8 +81,8 @@ async fn undo_that_relies_on_its_steps_result_is_found() {
         let crm = Outside::new();
         let swept = sweep(&contacts, |service| {
             service
-                .outside_command("create", &crm, create)
-                .outside_undo("delete", &crm, delete)
+                .handle_outside(CREATE, &crm, create)
+                .handle_outside_undo(undo_named("office", "delete"), &crm, delete)
         });
         let swept = swept.await;
         assert_eq!(swept.is_err(), needs_result, "{swept:?}");

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use sqlx::AssertSqlSafe;
-use tercet_sdk::{
+use tercet_sdk::{Action, Outcome, 
     Call, Config, Failure, Result, Running, Saga, Service, Step, Timing, Uuid,
     testing::Faults,
-    untyped::{Reply, Sql},
+    untyped::Reply,
 };
 use tercet_testbed::{
     eventually, kafka,
@@ -15,6 +15,8 @@ use tercet_testbed::{
     postgres::{TestDatabase, create_roles, server_url},
 };
 
+use crate::office::statement;
+use crate::office::undo_named;
 use crate::{
     hotel::stop,
     library::TIMEOUT,
@@ -38,19 +40,19 @@ const BLOCK: &str = "SELECT pg_advisory_xact_lock_shared(1)";
 saga!(Plain, version 1, Step::pivot("run", |it: &String| office("run", it)));
 saga!(Loan, version 2,
     Step::pivot("run", |it: &String| office("run", it)),
-    Step::retriable_local("confirm", |_| Sql("UPDATE loans SET state = 'PAID' WHERE id = $1")),
+    Step::retriable_local("confirm", |_| statement("UPDATE loans SET state = 'PAID' WHERE id = $1")),
 );
 saga!(Framed, version 3,
-    Step::compensatable_local("open", |_| Sql(SEE)).undo_local(|_| Sql(SEE)),
+    Step::compensatable_local("open", |_| statement(SEE)).undo_local(|_| statement(SEE)),
     Step::compensatable("run", |it: &String| office("run", it)).nothing_to_undo(),
-    Step::retriable_local("close", |_| Sql(SEE)),
+    Step::retriable_local("close", |_| statement(SEE)),
 );
 saga!(Other, version 4,
     Step::compensatable("run", |it: &String| office("other", it)).undo(|_| office("undo", "INSERT INTO seen DEFAULT VALUES")),
 );
 
-async fn run(call: Call<'_>, sql: String) -> Result<Reply> {
-    undo(call, sql).await.map(|()| Reply::done())
+async fn run(call: Call<'_>, sql: String) -> Result<Outcome> {
+    undo(call, sql).await.map(|()| Outcome::Done(()))
 }
 
 async fn undo(call: Call<'_>, sql: String) -> Result {
@@ -62,9 +64,9 @@ async fn undo(call: Call<'_>, sql: String) -> Result {
 fn handlers(config: Config) -> Service {
     Service::new(config)
         .migration(TABLES)
-        .command("other", run)
-        .undo("undo", undo)
-        .command("run", run)
+        .handle(Action::new("office", "other"), run)
+        .handle_undo(undo_named("office", "undo"), undo)
+        .handle(Action::new("office", "run"), run)
 }
 
 fn sagas(config: Config, timing: &Timing) -> Service {

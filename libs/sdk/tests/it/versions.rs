@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tercet_sdk::{Call, Result, Running, Saga, Service, Step, Uuid, sqlx, untyped::Reply};
+use tercet_sdk::{Action, Outcome, Call, Result, Running, Saga, Service, Step, Uuid, sqlx, untyped::Reply};
 
 use crate::office::{Office, office, report, saga, until, until_status};
 
@@ -27,16 +27,16 @@ fn new_program(service: Service) -> Service {
         .saga::<First>()
 }
 
-async fn ask(_: Call<'_>, _: String) -> Result<Reply> {
-    Ok(Reply::waiting("APPROVAL"))
+async fn ask(_: Call<'_>, _: String) -> Result<Outcome> {
+    Ok(Outcome::waiting("APPROVAL"))
 }
 
-async fn greet(_: Call<'_>, _: String) -> Result<Reply> {
-    Ok(Reply::done())
+async fn greet(_: Call<'_>, _: String) -> Result<Outcome> {
+    Ok(Outcome::Done(()))
 }
 
 async fn open() -> Office {
-    Office::open(|service| service.command("ask", ask).command("greet", greet)).await
+    Office::open(|service| service.handle(Action::new("office", "ask"), ask).handle(Action::new("office", "greet"), greet)).await
 }
 
 async fn asleep<S: Saga<Data = String>>(desk: &Running) -> Uuid {

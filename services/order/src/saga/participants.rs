@@ -65,11 +65,7 @@ where
         Ok(ack)
     }
 
-    fn read(&self, outcome: &OutcomeEvent) -> Result<Reply, ReadError> {
-        reply_check::read(outcome)
-    }
-
-    fn read_for(&self, outcome: &OutcomeEvent, data: &S::Data) -> Result<Reply, ReadError> {
+    fn read(&self, outcome: &OutcomeEvent, data: &S::Data) -> Result<Reply, ReadError> {
         let reply = reply_check::read(outcome)?;
         reply_check::check_ids(outcome, data.purchase())?;
         if let Some(requested) = data.reservation_ttl() {

@@ -5,10 +5,10 @@ use std::{future::pending, time::Duration};
 
 use serde::{Deserialize, Serialize};
 use sqlx::PgConnection;
-use tercet_sdk::{
+use tercet_sdk::{Local, Action, Outcome, 
     Action, Call, Config, Failure, Otherwise, Outcome, Outside, OutsideCall, Result, Running, Saga,
     Service, Step, Uuid, Wait, json,
-    untyped::{Command, Reply, Sql},
+    untyped::{Command, Reply},
 };
 use tercet_testbed::eventually;
 
@@ -35,7 +35,7 @@ impl<const WITHDRAWS: bool> Saga for Trip<WITHDRAWS> {
     /// Whether it has the two waits.
     type Data = bool;
     type Command = Command;
-    type Local = Sql;
+    type Local = Local;
     type Reply = Reply;
 
     fn steps() -> Vec<Step<Self>> {
@@ -56,22 +56,28 @@ impl<const WITHDRAWS: bool> Saga for Trip<WITHDRAWS> {
             MEAL.within(Duration::from_hours(1), Otherwise::Undo)
                 .only_if(|waits| *waits),
             Step::pivot("ticket", |_| Command::new("desk", "run", "issued")),
-            Step::retriable_local("end", |_| Sql("INSERT INTO effects VALUES ('done')")),
+            Step::retriable_local("end", |_| Local::new(end, "done")),
         ]
     }
 
-    fn compensated(_: &bool, _: &Failure) -> Option<Sql> {
-        Some(Sql("INSERT INTO effects VALUES ('undone')"))
+    fn compensated(_: &bool, _: &Failure) -> Option<Local> {
+        Some(Local::new(end, "undone"))
     }
+}
+
+async fn end(call: Call<'_>, effect: &'static str) -> Result {
+    let insert = sqlx::query("INSERT INTO effects VALUES ($1)");
+    insert.bind(effect).execute(call.db).await?;
+    Ok(())
 }
 
 fn desk(config: Config) -> Service {
     let airline = Outside::new().timeout(Duration::from_secs(2));
     Service::new(config)
-        .command("run", run)
-        .undo("undo", undo)
-        .outside_command("book", &airline, book)
-        .outside_undo("cancel", &airline, cancel)
+        .handle(Action::new("desk", "run"), run)
+        .handle_undo(Action::<()>::new("desk", "").undo("undo"), undo)
+        .handle_outside(Action::new("desk", "book"), &airline, book)
+        .handle_outside_undo(Action::<()>::new("desk", "").undo("cancel"), &airline, cancel)
 }
 
 async fn record(db: &mut PgConnection, effect: &str, call_id: &str) -> Result {
@@ -80,11 +86,11 @@ async fn record(db: &mut PgConnection, effect: &str, call_id: &str) -> Result {
     Ok(())
 }
 
-async fn run(call: Call<'_>, effect: String) -> Result<Reply> {
+async fn run(call: Call<'_>, effect: String) -> Result<Outcome> {
     record(call.db, &effect, &call.id).await?;
     Ok(match effect.as_str() {
-        "asked" => Reply::waiting("APPROVAL"),
-        _ => Reply::done(),
+        "asked" => Outcome::waiting("APPROVAL"),
+        _ => Outcome::Done(()),
     })
 }
 
@@ -97,11 +103,11 @@ fn booking_url(call: &OutsideCall) -> Result<String> {
     Ok(format!("{airline}/bookings/{}", call.id))
 }
 
-async fn book(call: OutsideCall, (): ()) -> Result<Reply> {
+async fn book(call: OutsideCall, (): ()) -> Result<Outcome> {
     let booking = json!({ "trip": call.subject_id, "flight": "TC1" });
     let request = http().put(booking_url(&call)?).json(&booking);
     request.send().await?.error_for_status()?;
-    Ok(Reply::done())
+    Ok(Outcome::Done(()))
 }
 
 async fn cancel(call: OutsideCall, (): ()) -> Result {

@@ -6,9 +6,9 @@ mod saga;
 mod venue;
 pub(crate) mod with_bank;
 
-use tercet_sdk::{
+use tercet_sdk::{Local, 
     Config, Saga, Service, sqlx,
-    untyped::{Command, Reply, Sql},
+    untyped::{Command, Reply},
 };
 use tercet_testbed::{eventually, kafka, postgres::TestDatabase};
 
@@ -24,7 +24,7 @@ async fn released_project_finishes_the_sagas_that_it_stored() {
     assert_eq!(tickets.await.unwrap(), 3);
 }
 
-async fn finish<S: Saga<Command = Command, Local = Sql, Reply = Reply>>(
+async fn finish<S: Saga<Command = Command, Local = Local, Reply = Reply>>(
     venue: fn(Config) -> Service,
     venue_db: &TestDatabase,
     own_db: &TestDatabase,

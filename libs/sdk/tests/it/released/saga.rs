@@ -1,9 +1,9 @@
 //! The saga's steps. Those that can be undone come first, then the pivot, which cannot.
 
 use serde::{Deserialize, Serialize};
-use tercet_sdk::{
+use tercet_sdk::{Local, 
     Saga, Step,
-    untyped::{Command, Reply, Sql},
+    untyped::{Command, Reply},
 };
 
 /// What the commands are made of. It is saved with the saga.
@@ -18,7 +18,7 @@ impl Saga for Booking {
     const NAME: &str = "booking";
     type Data = Wish;
     type Command = Command;
-    type Local = Sql;
+    type Local = Local;
     type Reply = Reply;
 
     fn steps() -> Vec<Step<Self>> {

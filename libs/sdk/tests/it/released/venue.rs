@@ -1,6 +1,8 @@
 //! The participant. Each handler takes effect once, however often its command arrives.
 
-use tercet_sdk::{Call, Config, Result, Service, sqlx, untyped::Reply};
+use tercet_sdk::{Action, Outcome, Call, Config, Result, Service, sqlx, untyped::Reply};
+
+use crate::office::undo_named;
 
 const SEATS: &str = "CREATE TABLE seats (name text PRIMARY KEY, booking uuid, has_ticket bool NOT NULL DEFAULT false);
     INSERT INTO seats (name) VALUES ('A1'), ('A2'), ('A3')";
@@ -8,12 +10,12 @@ const SEATS: &str = "CREATE TABLE seats (name text PRIMARY KEY, booking uuid, ha
 pub fn service(config: Config) -> Service {
     Service::new(config)
         .migration(SEATS)
-        .command("hold", hold)
-        .undo("release", release)
-        .command("issue", issue)
+        .handle(Action::new("venue", "hold"), hold)
+        .handle_undo(undo_named("venue", "release"), release)
+        .handle(Action::new("venue", "issue"), issue)
 }
 
-async fn hold(call: Call<'_>, seat: String) -> Result<Reply> {
+async fn hold(call: Call<'_>, seat: String) -> Result<Outcome> {
     let take = sqlx::query("UPDATE seats SET booking = $1 WHERE name = $2 AND booking IS NULL");
     let taken = take
         .bind(call.subject_id)
@@ -21,8 +23,8 @@ async fn hold(call: Call<'_>, seat: String) -> Result<Reply> {
         .execute(call.db)
         .await?;
     Ok(match taken.rows_affected() {
-        0 => Reply::refused("NOT_FREE", format!("the seat {seat} is not free")),
-        _ => Reply::done(),
+        0 => Outcome::refused("NOT_FREE", format!("the seat {seat} is not free")),
+        _ => Outcome::Done(()),
     })
 }
 
@@ -33,8 +35,8 @@ async fn release(call: Call<'_>, seat: String) -> Result {
     Ok(())
 }
 
-async fn issue(call: Call<'_>, seat: String) -> Result<Reply> {
+async fn issue(call: Call<'_>, seat: String) -> Result<Outcome> {
     let issue = sqlx::query("UPDATE seats SET has_ticket = true WHERE name = $1");
     issue.bind(seat).execute(call.db).await?;
-    Ok(Reply::done())
+    Ok(Outcome::Done(()))
 }

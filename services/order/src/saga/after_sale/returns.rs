@@ -47,7 +47,7 @@ impl Saga for ReturnLines {
     }
 
     /// A refund sends less than the share if less is left of the charge.
-    fn learn(returning: &mut Returning, reply: &Reply) {
+    fn learn_from(_: &str, returning: &mut Returning, reply: &Reply) {
         if let Reply::Refunded {
             amount_minor,
             owed_minor,
