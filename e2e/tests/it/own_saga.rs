@@ -5,8 +5,8 @@ mod operating;
 use std::{net::SocketAddr, time::Duration};
 
 use serde_json::Value;
-use tercet_sdk::{Local, Action, Outcome, 
-    Call, Config, Result, Saga, Service, Step, Uuid,
+use tercet_sdk::{
+    Action, Call, Config, Local, Outcome, Result, Saga, Service, Step, Uuid,
     untyped::{Command, Reply},
 };
 use tercet_testbed::{

@@ -27,12 +27,14 @@ use sqlx::{Connection as _, PgConnection, Row as _};
 use tercet_crash_point::durable;
 use tokio::time::Instant;
 
-use crate::{Error, INSERT_PARTITIONS, resend, wake};
+use crate::{
+    Error, INSERT_PARTITIONS,
+    resend::{self, CRASH_POINT},
+    wake,
+};
 
 /// Fixed by the schema.
 pub(crate) const PARTITIONS: usize = 32;
-/// Of a renewal, whether it is one statement or a transaction.
-pub(crate) const CRASH_POINT: &str = "outbox.lease";
 
 /// The end of a lease of `$2` seconds, which is a standing one if `$5`. That names six times its length, rounded to a full
 /// second. The schema has no column for the kind, so the rounding tells it from a plain lease.

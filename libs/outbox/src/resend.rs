@@ -19,8 +19,10 @@ use std::{collections::BTreeSet, time::Duration};
 use sqlx::PgConnection;
 use tercet_crash_point::durable;
 
-use crate::{Error, by_index, leases::CRASH_POINT, republish::Batch};
+use crate::{Error, by_index, republish::Batch};
 
+/// Of a change of a lease or of its notes, whether it is one statement or a transaction.
+pub(crate) const CRASH_POINT: &str = "outbox.lease";
 /// In seconds. The first ends a short outage's effect soon. The second is after Linux has given up a connection, which
 /// by default takes 925 s.
 const WAITS: [i32; 2] = [60, 1_200];

@@ -130,9 +130,7 @@ fn unknown_result<S: Saga>(
     )))
 }
 
-impl<S: Saga<Command = Command, Local = Local, Reply = Reply>> Participants<S>
-    for Orchestrator
-{
+impl<S: Saga<Command = Command, Local = Local, Reply = Reply>> Participants<S> for Orchestrator {
     async fn send(&self, sent: Outgoing<Command>) -> Result<Ack, SendError> {
         let request = request::<S>(&sent, &self.payload(&sent).await?);
         Ok(match self.transport.execute(&sent, request).await? {

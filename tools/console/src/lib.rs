@@ -18,6 +18,7 @@ mod prefix;
 mod refusals;
 mod restored;
 mod run;
+mod serve;
 mod server;
 mod sessions;
 mod state;

@@ -1,13 +1,8 @@
 //! A handler's result: a template with its data, the equivalent command, and the calls that failed.
 
-use std::sync::Arc;
-
 use axum::{
     Extension,
-    body::{Body, to_bytes},
-    extract::{Request, State},
     http::StatusCode,
-    middleware::Next,
     response::{Html, IntoResponse, Response},
 };
 use minijinja::{context, value::Serde};
@@ -20,14 +15,9 @@ use tercet_client::{
 
 use crate::{
     command::Command,
-    pages::sign_in,
     restored,
-    state::Console,
     visit::{ACTOR_COOKIE, Visit},
 };
-
-/// A token is the longest field.
-const FORM_BYTES_MAX: usize = 96 * 1024;
 
 pub(crate) type Answer<T = Page> = Result<T, Problem>;
 
@@ -44,34 +34,6 @@ pub(crate) struct Page {
 /// Nothing of the page could be read.
 #[derive(Debug)]
 pub(crate) struct Problem(Failure);
-
-/// Passes a [`Visit`] to the handler, and renders the [`Page`] that it returns.
-pub(crate) async fn serve(
-    State(console): State<Arc<Console>>,
-    request: Request,
-    next: Next,
-) -> Response {
-    let (mut parts, body) = request.into_parts();
-    let Ok(form) = to_bytes(body, FORM_BYTES_MAX).await else {
-        return (
-            StatusCode::PAYLOAD_TOO_LARGE,
-            "the form is larger than 96 KiB\n",
-        )
-            .into_response();
-    };
-    let visit = Visit::new(console, &parts, &form);
-    if let Some(refusal) = sign_in::refusal(&visit).await {
-        return refusal.render(&visit);
-    }
-    parts.extensions.insert(visit.clone());
-    let handler = next.run(Request::from_parts(parts, Body::empty()));
-    let (mut response, overviews) = tokio::join!(handler, restored::overviews(&visit));
-    visit.console.prefix.add_to_redirect(&mut response);
-    match response.extensions_mut().remove::<Page>() {
-        Some(page) => page.restore_banner(&overviews).render(&visit),
-        None => response,
-    }
-}
 
 impl Page {
     pub(crate) fn new(template: &'static str, data: Value) -> Self {
@@ -134,7 +96,7 @@ impl Page {
         self.failures([failure]).status(status)
     }
 
-    fn render(mut self, visit: &Visit) -> Response {
+    pub(crate) fn render(mut self, visit: &Visit) -> Response {
         let refused = self
             .failures
             .iter()

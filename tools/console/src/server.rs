@@ -17,13 +17,14 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    actions, guard, page,
+    actions, guard,
     pages::{
         self, bulk_jobs, messages, orders, overview, payments, playground, products, sagas,
         sign_in, stock,
     },
     playground::Playground,
     prefix::{HEALTH_PATHS, Prefix},
+    serve::serve,
     sessions::Sessions,
     state::{Console, Settings},
     templates,
@@ -198,7 +199,7 @@ fn pages(console: &Arc<Console>) -> Router {
         .route(sign_in::PATH, post(sign_in::sign_in))
         .route("/sign-out", post(sign_in::sign_out))
         .fallback(async || pages::not_found())
-        .layer(from_fn_with_state(Arc::clone(console), page::serve))
+        .layer(from_fn_with_state(Arc::clone(console), serve))
         .route(
             "/console.css",
             asset(

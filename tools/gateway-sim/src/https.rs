@@ -22,7 +22,7 @@ pub(crate) async fn serve(router: Router, shutdown: CancellationToken) -> io::Re
     let Some(address) = address else {
         return Ok(());
     };
-    crate::startup::check_exposure(address)?;
+    crate::exposure::check_exposure(address)?;
     let (listener, _) = bind(address).await?;
     axum::serve(http_listener(listener, tls)?, router)
         .with_graceful_shutdown(shutdown.cancelled_owned())

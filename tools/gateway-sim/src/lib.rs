@@ -17,6 +17,7 @@
 //! and their states), `store` (one writer thread, one commit per batch), `webhooks`.
 
 pub mod cards;
+mod exposure;
 mod http;
 mod https;
 mod model;

@@ -2,11 +2,11 @@
 
 use std::{io, net::SocketAddr, time::Duration};
 
-use tercet_connect::{Insecure, Variables};
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
 use crate::{
+    exposure::check_exposure,
     http::{App, router},
     https,
     settings::{Settings, WebhookSettings},
@@ -52,13 +52,6 @@ pub struct Application {
     writer: Writer,
     settings: Settings,
     webhooks: WebhookSettings,
-}
-
-/// The simulator takes any test key, and its routes below `/sim` take none.
-pub(crate) fn check_exposure(address: SocketAddr) -> io::Result<()> {
-    let allowed = Insecure::allowed(&Variables::from_env()).map_err(io::Error::other)?;
-    let checked = Insecure::Unauthenticated.check(address, allowed);
-    checked.map_err(io::Error::other)
 }
 
 /// Opens the store and the port.

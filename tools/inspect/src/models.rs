@@ -19,8 +19,7 @@ use uuid::Uuid;
 use crate::{
     audit::{
         archived::Archived,
-        former::FormerTopics,
-        topics::{TopicSource, Topics},
+        topics::{FormerTopics, TopicSource, Topics},
     },
     records::{
         Account, DeadLetter, Event, GatewayCall, Guard, LedgerEntry, Order, Payment, PendingRefund,

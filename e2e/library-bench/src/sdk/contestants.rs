@@ -12,11 +12,10 @@ use tercet_testbed::delay_proxy::DelayProxy;
 
 use super::{
     durare::Durare,
-    work::{TABLES, Work, call_other_system},
+    work::{STEPS, TABLES, Work, call_other_system},
 };
 use crate::postgres::Postgres;
 
-pub(super) const STEPS: [&str; 3] = ["car", "room", "seat"];
 /// With its six for batches, the SDK then has as many connections as DBOS: ten for checkpoints, and ten for steps.
 const POOL_SIZE: u32 = 14;
 

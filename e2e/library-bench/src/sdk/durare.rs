@@ -6,10 +6,7 @@ use durare::{DurableContext, DurableEngine, PostgresProvider, WorkflowOptions, p
 use durare_sqlx::postgres::PgPoolOptions;
 use tercet_sdk::{Result, Uuid};
 
-use super::{
-    contestants::STEPS,
-    work::{BOOK, Work},
-};
+use super::work::{BOOK, STEPS, Work};
 
 /// As many as the SDK and DBOS have. Steps and checkpoints share them, and one listens for notifications.
 const POOL_SIZE: u32 = 20;

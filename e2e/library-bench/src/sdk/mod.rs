@@ -19,9 +19,10 @@ use tercet_sdk::{
 
 pub(crate) use self::work::Work;
 use self::{
-    contestants::{Contestant, Contestants, STEPS},
+    contestants::{Contestant, Contestants},
     table::{Figures, Table},
     wal::Wal,
+    work::STEPS,
 };
 use crate::{Options, median, postgres::Postgres};
 

@@ -9,6 +9,7 @@ use clap::ValueEnum;
 use sqlx::{PgConnection, PgPool};
 use tercet_sdk::{Result, Uuid};
 
+pub(super) const STEPS: [&str; 3] = ["car", "room", "seat"];
 pub(super) const TABLES: &str = "CREATE TABLE bookings (id text PRIMARY KEY);
     CREATE TABLE accounts (id int PRIMARY KEY, uses int); INSERT INTO accounts SELECT generate_series(0, 999), 0";
 /// DBOS may run a step again, so its insert must be idempotent.

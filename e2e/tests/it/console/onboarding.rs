@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use tercet_sdk::{Local, Action, Outcome, 
-    Call, Config, Result, Running, Saga, Service, Step, Uuid, Value, json,
+use tercet_sdk::{
+    Action, Call, Config, Local, Outcome, Result, Running, Saga, Service, Step, Uuid, Value, json,
     untyped::{Command, Reply},
 };
 use tercet_testbed::{kafka, postgres::TestDatabase};
@@ -94,7 +94,11 @@ impl Services {
         let mut participants = Vec::new();
         for name in others {
             let participant = service(name).handle(Action::new(name, "work"), handle);
-            let participant = participant.handle_undo(Action::<()>::new(name, "").undo("undo"), undo).start().await.unwrap();
+            let participant = participant
+                .handle_undo(Action::<()>::new(name, "").undo("undo"), undo)
+                .start()
+                .await
+                .unwrap();
             staff = staff.participant(name, participant.url());
             participants.push(participant);
         }

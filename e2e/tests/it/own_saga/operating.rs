@@ -1,8 +1,8 @@
 //! An operator's commands on sagas that fail, with `TERCET_SAGAS_URL` alone.
 
 use serde_json::{Value, json};
-use tercet_sdk::{Local, Action, Outcome, 
-    Call, Config, Result, Running, Saga, Service, Step, Uuid,
+use tercet_sdk::{
+    Action, Call, Config, Local, Outcome, Result, Running, Saga, Service, Step, Uuid,
     untyped::{Command, Reply},
 };
 use tercet_testbed::{eventually, kafka, postgres::TestDatabase};

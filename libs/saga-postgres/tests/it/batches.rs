@@ -272,7 +272,11 @@ impl Participants<Trip> for Together {
         Participants::<Trip>::send(&self.participants, command).await
     }
 
-    fn read(&self, outcome: &OutcomeEvent, _: &<Trip as tercet_saga::Saga>::Data) -> Result<Reply, ReadError> {
+    fn read(
+        &self,
+        outcome: &OutcomeEvent,
+        _: &<Trip as tercet_saga::Saga>::Data,
+    ) -> Result<Reply, ReadError> {
         Participants::<Trip>::read(&self.participants, outcome)
     }
 

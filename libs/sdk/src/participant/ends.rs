@@ -1,5 +1,6 @@
 //! Saves how outside attempts have ended. Those that end together share a transaction, which runs no code of the author.
 
+use sqlx::PgConnection;
 use tercet_batching::{Batch, Job};
 use tercet_participant::{OpenCommand, Transaction};
 use uuid::Uuid;
@@ -7,7 +8,7 @@ use uuid::Uuid;
 use super::{
     host::{Answer, Host},
     request::Failed,
-    store,
+    store::{ONLY_PUT_OFF, PUT_OFF},
 };
 use crate::error::{Error, Result};
 
@@ -51,7 +52,7 @@ impl Batch for SaveEnds {
 
 impl SaveEnds {
     async fn save(&self, tx: &mut Transaction, ends: &[Job<End>]) -> Result {
-        let latest = store::end_attempts(tx.conn(), ends.iter().map(|job| &job.item)).await?;
+        let latest = end_attempts(tx.conn(), ends.iter().map(|job| &job.item)).await?;
         let answer = |job: &Job<End>| match &job.item.ending {
             Ending::Answered(answer) => Some(Answer::clone(answer)),
             Ending::Failed(_) | Ending::PutOff { .. } => None,
@@ -60,4 +61,43 @@ impl SaveEnds {
         answers.retain(|it| latest.contains(&it.command.saga_id));
         self.0.reply(tx, answers).await
     }
+}
+
+/// Locks the guards, and ends these attempts. Returns their sagas, except where the lease has expired, and another
+/// attempt has begun.
+async fn end_attempts(
+    conn: &mut PgConnection,
+    ends: impl Iterator<Item = &End>,
+) -> sqlx::Result<Vec<Uuid>> {
+    let columns = ends.map(|end| {
+        let (error, refusal) = match &end.ending {
+            Ending::Failed(failed) => (Some(&*failed.error), failed.refusal.as_deref()),
+            Ending::PutOff { may_have_effect } if *may_have_effect => (None, Some(PUT_OFF)),
+            Ending::PutOff { .. } => (None, Some(ONLY_PUT_OFF)),
+            Ending::Answered(_) => (None, None),
+        };
+        let OpenCommand { saga_id, step, .. } = &end.command;
+        (*saga_id, &**step, end.attempt, error, refusal)
+    });
+    let (sagas, steps, attempts, errors, refusals): (Vec<_>, Vec<_>, Vec<_>, Vec<_>, Vec<_>) =
+        columns.collect();
+    // With the LIMIT, the planner expects one row, and looks each call up by its key.
+    let update = sqlx::query_scalar(
+        "WITH locked AS MATERIALIZED (
+             SELECT *, ARRAY(SELECT direction FROM command_guards WHERE (saga_id, step) = (it.saga_id, it.step)
+                              ORDER BY direction DESC FOR UPDATE)
+               FROM (SELECT * FROM unnest($1::uuid[], $2::text[], $3::int[], $4::text[], $5::text[])
+                      ORDER BY 1 LIMIT cardinality($1)) AS it (saga_id, step, attempt, error, refusal))
+         UPDATE outside_calls AS call SET running_until = NULL, error = locked.error, refusal = locked.refusal FROM locked
+          WHERE (call.saga_id, call.step, call.attempt) = (locked.saga_id, locked.step, locked.attempt)
+         RETURNING call.saga_id",
+    );
+    update
+        .bind(sagas)
+        .bind(steps)
+        .bind(attempts)
+        .bind(errors)
+        .bind(refusals)
+        .fetch_all(conn)
+        .await
 }

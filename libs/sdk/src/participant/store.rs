@@ -9,16 +9,15 @@ use tercet_statements::Statement;
 use uuid::Uuid;
 
 use super::{
-    ends::{End, Ending},
     request::{Failed, Request},
     rules::{Forward, StepState},
 };
 use crate::{command::Reply, error::Result};
 
 /// In `outside_calls.refusal` without an error: the other system has answered "not now" to every attempt.
-const ONLY_PUT_OFF: &str = "ONLY_PUT_OFF";
+pub(super) const ONLY_PUT_OFF: &str = "ONLY_PUT_OFF";
 /// In the same place: it has answered that to the latest attempt that has ended.
-const PUT_OFF: &str = "PUT_OFF";
+pub(super) const PUT_OFF: &str = "PUT_OFF";
 
 /// The type and the body of a reply's event.
 pub(super) type Stored = Json<(String, Value)>;
@@ -182,45 +181,6 @@ pub(super) async fn was_only_put_off(
     );
     let query = query.bind(command.saga_id).bind(&command.step);
     query.bind(ONLY_PUT_OFF).fetch_one(conn).await
-}
-
-/// Locks the guards, and ends these attempts. Returns their sagas, except where the lease has expired, and another
-/// attempt has begun.
-pub(super) async fn end_attempts(
-    conn: &mut PgConnection,
-    ends: impl Iterator<Item = &End>,
-) -> sqlx::Result<Vec<Uuid>> {
-    let columns = ends.map(|end| {
-        let (error, refusal) = match &end.ending {
-            Ending::Failed(failed) => (Some(&*failed.error), failed.refusal.as_deref()),
-            Ending::PutOff { may_have_effect } if *may_have_effect => (None, Some(PUT_OFF)),
-            Ending::PutOff { .. } => (None, Some(ONLY_PUT_OFF)),
-            Ending::Answered(_) => (None, None),
-        };
-        let OpenCommand { saga_id, step, .. } = &end.command;
-        (*saga_id, &**step, end.attempt, error, refusal)
-    });
-    let (sagas, steps, attempts, errors, refusals): (Vec<_>, Vec<_>, Vec<_>, Vec<_>, Vec<_>) =
-        columns.collect();
-    // With the LIMIT, the planner expects one row, and looks each call up by its key.
-    let update = sqlx::query_scalar(
-        "WITH locked AS MATERIALIZED (
-             SELECT *, ARRAY(SELECT direction FROM command_guards WHERE (saga_id, step) = (it.saga_id, it.step)
-                              ORDER BY direction DESC FOR UPDATE)
-               FROM (SELECT * FROM unnest($1::uuid[], $2::text[], $3::int[], $4::text[], $5::text[])
-                      ORDER BY 1 LIMIT cardinality($1)) AS it (saga_id, step, attempt, error, refusal))
-         UPDATE outside_calls AS call SET running_until = NULL, error = locked.error, refusal = locked.refusal FROM locked
-          WHERE (call.saga_id, call.step, call.attempt) = (locked.saga_id, locked.step, locked.attempt)
-         RETURNING call.saga_id",
-    );
-    update
-        .bind(sagas)
-        .bind(steps)
-        .bind(attempts)
-        .bind(errors)
-        .bind(refusals)
-        .fetch_all(conn)
-        .await
 }
 
 pub(super) fn begin_attempts(

@@ -8,8 +8,8 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::*;
-use crate::{Local, Action, Outcome, 
-    Call, Config, Running, Service, Step,
+use crate::{
+    Action, Call, Config, Local, Outcome, Running, Service, Step,
     untyped::{Command, Reply},
 };
 
@@ -38,7 +38,9 @@ async fn desk() -> (TestDatabase, Running, CancellationToken) {
     let database = TestDatabase::from_sql("empty", &[]).await;
     let gate = CancellationToken::new();
     let service = Service::new(Config::new("desk", database.url(), "")).state(gate.clone());
-    let service = service.handle(Action::new("desk", "work"), work).saga::<Errand>();
+    let service = service
+        .handle(Action::new("desk", "work"), work)
+        .saga::<Errand>();
     (database, service.start().await.unwrap(), gate)
 }
 

@@ -5,16 +5,16 @@ use std::{
     time::Duration,
 };
 
-use tercet_sdk::{Local, Action, Outcome, 
-    Call, Config, Failure, Outside, OutsideCall, Result, Running, Saga, Service, Step, Timing,
-    Uuid, sqlx,
+use tercet_sdk::{
+    Action, Call, Config, Failure, Local, Outcome, Outside, OutsideCall, Result, Running, Saga,
+    Service, Step, Timing, Uuid, sqlx,
     untyped::{Command, Reply},
 };
 use tercet_testbed::{kafka, postgres::TestDatabase};
 
-use crate::office::{statement, statement_with};
 use crate::office::undo_named;
 use crate::office::until;
+use crate::office::{statement, statement_with};
 
 const ROOMS: &str =
     "CREATE TABLE rooms (name text PRIMARY KEY, door int UNIQUE DEFERRABLE INITIALLY DEFERRED)";
@@ -40,7 +40,9 @@ impl Saga for Stay {
             .undo(|room: &String| Command::new("hotel", "cancel", &**room))
             .may_wait(Duration::from_hours(24)),
             Step::pivot("mail", |_| Command::new("hotel", "mail", ())),
-            Step::retriable_local("confirm", |_| statement("DELETE FROM failures WHERE id = $1")),
+            Step::retriable_local("confirm", |_| {
+                statement("DELETE FROM failures WHERE id = $1")
+            }),
         ]
     }
 

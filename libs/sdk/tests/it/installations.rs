@@ -3,7 +3,9 @@
 use std::ops::RangeBounds;
 
 use tercet_connect::kafka::{KafkaSettings, Members};
-use tercet_sdk::{Action, Outcome, Call, Config, Result, Running, Service, Step, Uuid, sqlx, untyped::Reply};
+use tercet_sdk::{
+    Action, Call, Config, Outcome, Result, Running, Service, Step, Uuid, sqlx, untyped::Reply,
+};
 use tercet_testbed::{eventually, kafka, postgres::TestDatabase};
 
 use crate::{
@@ -96,7 +98,9 @@ async fn stopped_participant_keeps_its_topic_without_outbox_rows() {
         sqlx::raw_sql("TRUNCATE tercet_sdk.outbox_events, tercet_sdk.outbox_pending CASCADE");
     purge.execute(office.databases[0].pool()).await.unwrap();
 
-    let on = |it: &TestDatabase| service("office", it, &office.prefix).handle(Action::new("office", "greet"), greet);
+    let on = |it: &TestDatabase| {
+        service("office", it, &office.prefix).handle(Action::new("office", "greet"), greet)
+    };
     let other = TestDatabase::from_sql("empty", &[]).await;
     let error = refusal(on(&other)).await;
     assert!(error.contains(&topic), "{error}");

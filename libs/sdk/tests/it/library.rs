@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use tercet_sdk::{Local, Action, Outcome, 
-    Call, Config, Failure, Result, Running, Saga, SagaView, Service, Step, Timing, Uuid, sqlx,
+use tercet_sdk::{
+    Action, Call, Config, Failure, Local, Outcome, Result, Running, Saga, SagaView, Service, Step,
+    Timing, Uuid, sqlx,
     untyped::{Command, Reply},
 };
 
-use crate::office::{statement, statement_with};
 use crate::office::undo_named;
+use crate::office::{statement, statement_with};
 use tercet_testbed::{eventually, kafka, postgres::TestDatabase};
 
 pub(crate) const TIMEOUT: Duration = Duration::from_mins(1);

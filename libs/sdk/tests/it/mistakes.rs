@@ -14,9 +14,9 @@ use sqlx::{
     postgres::PgConnectOptions,
     query, query_as, query_scalar,
 };
-use tercet_sdk::{Local, Action, Outcome, 
-    Call, Config, Failure, Outside, OutsideCall, Result, Saga, Service, Status, Step, Uuid, Value,
-    fault_point,
+use tercet_sdk::{
+    Action, Call, Config, Failure, Local, Outcome, Outside, OutsideCall, Result, Saga, Service,
+    Status, Step, Uuid, Value, fault_point,
     testing::{Aftermath, Faults, Setup},
     untyped::{Command, Decision, Reply},
 };
@@ -279,7 +279,9 @@ fn venue(config: Config, mistake: Mistake) -> Service {
         .state(mistake)
         .handle(Action::new("venue", "hold"), hold)
         .handle_undo(undo_named("venue", "release"), release)
-        .handle_outside_undo(undo_named("venue", "refund"), &bank, |call, (): ()| ready(refund(&call)))
+        .handle_outside_undo(undo_named("venue", "refund"), &bank, |call, (): ()| {
+            ready(refund(&call))
+        })
         .handle(Action::new("venue", "issue"), issue);
     let inside = |call: Call<'_>, (): ()| ready(charge(&call.state::<World>().unwrap(), &call.id));
     let outside =

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use tercet_protocol::v1::{self as pb, saga_admin_service_client::SagaAdminServiceClient};
-use tercet_sdk::{Action, Call, Config, Local, Report, Running, SagaView, Service, Timing, Uuid, untyped::Undo};
+use tercet_sdk::{
+    Action, Call, Config, Local, Report, Running, SagaView, Service, Timing, Uuid, untyped::Undo,
+};
 use tercet_service_kit::client::{channel, request};
 use tercet_testbed::{eventually, kafka, postgres::TestDatabase};
 

@@ -7,7 +7,9 @@ use std::{
     time::Duration,
 };
 
-use tercet_sdk::{Action, Outcome, Call, Outside, OutsideCall, Result, Running, Step, Uuid, Value, untyped::Reply};
+use tercet_sdk::{
+    Action, Call, Outcome, Outside, OutsideCall, Result, Running, Step, Uuid, Value, untyped::Reply,
+};
 use tercet_testbed::eventually;
 use tokio::sync::Semaphore;
 
@@ -47,7 +49,9 @@ impl Bank {
         };
         let office = Office::open(|service| {
             let service = service.handle_outside(Action::new("office", "charge"), outside, charge);
-            service.handle_undo(undo_named("office", "refund"), refund).handle(Action::new("office", "ship"), ship)
+            service
+                .handle_undo(undo_named("office", "refund"), refund)
+                .handle(Action::new("office", "ship"), ship)
         });
         let office = office.await;
         let desk = office.desk(|service| {

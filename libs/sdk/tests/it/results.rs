@@ -1,8 +1,8 @@
 //! What steps, undos and the starting program get to know.
 
 use serde::{Deserialize, Serialize};
-use tercet_sdk::{Action, Outcome, 
-    Call, Failure, Local, Result, Running, Step, Uuid, Value, json, sqlx,
+use tercet_sdk::{
+    Action, Call, Failure, Local, Outcome, Result, Running, Step, Uuid, Value, json, sqlx,
 };
 
 use crate::office::undo_named;
@@ -130,10 +130,7 @@ async fn later_steps_undos_and_the_report_get_results() {
     assert_eq!(put_back, (refused.saga.subject_id, "B-1".to_owned()));
 
     let typo = rent(&desk, "typo").await.stuck_cause.unwrap();
-    assert!(
-        typo.contains("the step pik has no result"),
-        "{typo}"
-    );
+    assert!(typo.contains("the step pik has no result"), "{typo}");
     office.close(desk).await;
 }
 

@@ -8,8 +8,9 @@ use tercet_protocol::{
     command::command_id,
     v1::{self as pb, Direction, participant_service_client::ParticipantServiceClient},
 };
-use tercet_sdk::{Action, Outcome, 
-    Call, Config, Failure, Result, Running, Service, Step, Timing, Uuid, untyped::Reply,
+use tercet_sdk::{
+    Action, Call, Config, Failure, Outcome, Result, Running, Service, Step, Timing, Uuid,
+    untyped::Reply,
 };
 use tercet_service_kit::client::{channel, request};
 use tercet_testbed::{

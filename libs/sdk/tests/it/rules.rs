@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use tercet_protocol::v1::{self as pb, saga_admin_service_client::SagaAdminServiceClient};
-use tercet_sdk::{Action, Outcome, 
-    Call, Config, Outside, OutsideCall, Result, Running, Saga, Service, Step, Timing, Uuid, sqlx,
-    untyped::Reply,
+use tercet_sdk::{
+    Action, Call, Config, Outcome, Outside, OutsideCall, Result, Running, Saga, Service, Step,
+    Timing, Uuid, sqlx, untyped::Reply,
 };
 use tercet_service_kit::client::{channel, request};
 use tercet_testbed::{eventually, kafka};

@@ -7,9 +7,9 @@ use std::{
     time::Duration,
 };
 
-use tercet_sdk::{Action, Outcome, 
-    Call, Outside, OutsideCall, Result, Service, Status, Step, Uuid, testing::Faults,
-    untyped::Reply,
+use tercet_sdk::{
+    Action, Call, Outcome, Outside, OutsideCall, Result, Service, Status, Step, Uuid,
+    testing::Faults, untyped::Reply,
 };
 use tercet_testbed::postgres::server_url;
 
@@ -51,7 +51,9 @@ async fn outside_call_in_a_transactions_handler_is_found() {
         ready(Ok(()))
     };
     let found = sweep(&contacts, |service| {
-        service.handle(Action::new("office", "create"), create).handle_undo(undo_named("office", "delete"), delete)
+        service
+            .handle(Action::new("office", "create"), create)
+            .handle_undo(undo_named("office", "delete"), delete)
     });
     let found = found.await.unwrap_err().to_string();
     for expected in [

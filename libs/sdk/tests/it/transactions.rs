@@ -4,10 +4,9 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use sqlx::AssertSqlSafe;
-use tercet_sdk::{Action, Outcome, 
-    Call, Config, Failure, Result, Running, Saga, Service, Step, Timing, Uuid,
-    testing::Faults,
-    untyped::Reply,
+use tercet_sdk::{
+    Action, Call, Config, Failure, Outcome, Result, Running, Saga, Service, Step, Timing, Uuid,
+    testing::Faults, untyped::Reply,
 };
 use tercet_testbed::{
     eventually, kafka,

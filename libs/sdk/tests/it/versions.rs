@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use tercet_sdk::{Action, Outcome, Call, Result, Running, Saga, Service, Step, Uuid, sqlx, untyped::Reply};
+use tercet_sdk::{
+    Action, Call, Outcome, Result, Running, Saga, Service, Step, Uuid, sqlx, untyped::Reply,
+};
 
 use crate::office::{Office, office, report, saga, until, until_status};
 
@@ -36,7 +38,12 @@ async fn greet(_: Call<'_>, _: String) -> Result<Outcome> {
 }
 
 async fn open() -> Office {
-    Office::open(|service| service.handle(Action::new("office", "ask"), ask).handle(Action::new("office", "greet"), greet)).await
+    Office::open(|service| {
+        service
+            .handle(Action::new("office", "ask"), ask)
+            .handle(Action::new("office", "greet"), greet)
+    })
+    .await
 }
 
 async fn asleep<S: Saga<Data = String>>(desk: &Running) -> Uuid {

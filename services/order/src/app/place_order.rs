@@ -122,6 +122,24 @@ impl App {
         })
         .await
     }
+
+    /// Completes the draft of a replacement. A refusal stays in the draft, so a repeated request still gets its
+    /// response after the original has been cancelled or archived.
+    async fn with_original(&self, mut draft: Draft) -> Result<Draft, Error> {
+        let mut next = draft.replaces_order_id;
+        while let Some(id) = next {
+            let order = match self.get_order(id).await {
+                Err(Error::OrderNotFound(_)) => None,
+                found => Some(found?),
+            };
+            draft.replace(order.as_ref());
+            // The order that has paid for a replacement also pays for the replacement of that.
+            let replacement =
+                order.filter(|order| order.original.is_some() && draft.rejected.is_empty());
+            next = replacement.and_then(|order| order.replaces_order_id);
+        }
+        Ok(draft)
+    }
 }
 
 /// Places the orders of the requests that arrive together.

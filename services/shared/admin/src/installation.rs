@@ -16,9 +16,8 @@ use tercet_service_kit::{
 };
 use tokio::{sync::watch, time::sleep};
 
-use crate::lost_events::{Error, LostEvents, Progress};
+use crate::lost_events::{CRASH_POINT, Error, LostEvents, Progress};
 
-pub(crate) const CRASH_POINT: &str = "installation.pause";
 const READ_EVERY: Duration = Duration::from_secs(1);
 const MARKED: &str =
     "the database was restored, moved or copied; see tercet explain DatabaseMarked";

@@ -14,8 +14,7 @@ use tercet_model::{
 use time::OffsetDateTime;
 use tokio::time::{Instant, timeout};
 
-use crate::installation::CRASH_POINT;
-
+pub(crate) const CRASH_POINT: &str = "installation.pause";
 /// Orders do not need Kafka, so after a clean restart a database waits no longer than this for its answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long one round waits for it.

@@ -4,6 +4,9 @@ use std::{collections::BTreeMap, fmt::Display};
 
 use serde::Serialize;
 
+/// The kind of id in a finding about another installation's events. Nothing is lost then, so it has its own remedy.
+pub(super) const INSTALLATION: &str = "installation";
+
 /// Something that does not add up.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Finding {

@@ -15,17 +15,9 @@ use super::{
     Evidence, LeftOut, TopicSource, Topics,
     gaps::{Gaps, describe},
     published::Published,
-    topics::{self, Committed},
+    topics::{self, Committed, FormerTopics},
 };
 use crate::records::Event;
-
-/// What the topics of one former prefix hold about a page.
-#[derive(Debug)]
-pub(crate) struct FormerTopics {
-    pub(super) topics: Topics,
-    /// The events that are there, but that order-service has not read.
-    pub(super) unread: BTreeSet<Uuid>,
-}
 
 /// A former prefix in the audit's report.
 #[derive(Debug, Clone, Serialize)]

@@ -226,7 +226,7 @@ mod tests {
     #[test]
     fn foreign_events_fail_the_audit_without_blaming_a_restore() {
         let mut outcome = Outcome::new(judge(&Evidence::default(), Duration::ZERO), None);
-        let finding = Finding::about(invariants::INSTALLATION, "other", "3 events");
+        let finding = Finding::about(crate::audit::finding::INSTALLATION, "other", "3 events");
         outcome.add_findings(FOREIGN_EVENTS_BREAK, vec![finding]);
         let report = outcome.finish(Gaps(Vec::new())).report;
         let broken = report.verdicts.iter().find(|it| !it.findings.is_empty());

@@ -9,7 +9,7 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{
-    Finding, invariants,
+    finding::{Finding, INSTALLATION},
     topics::{Committed, Position, Publication, Record, TopicSource, Topics},
 };
 use crate::records::Event;
@@ -88,7 +88,7 @@ impl Published {
         let findings = self.foreign.iter().map(|((service, id), count)| {
             let sentence =
                 format!("the {service} topic has events of another installation: {count}");
-            Finding::about(invariants::INSTALLATION, id.escape_debug(), sentence)
+            Finding::about(INSTALLATION, id.escape_debug(), sentence)
         });
         findings.collect()
     }

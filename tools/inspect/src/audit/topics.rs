@@ -1,7 +1,7 @@
 //! The records on the topics: of each only its aggregate, version and event.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     ops::Range,
     time::{Duration, Instant},
 };
@@ -97,6 +97,14 @@ pub(super) struct Position {
     pub(super) since: Option<OffsetDateTime>,
     /// Which topic has lost records that were to be read.
     pub(super) incomplete: Option<String>,
+}
+
+/// What the topics of one former prefix hold about a page.
+#[derive(Debug)]
+pub(crate) struct FormerTopics {
+    pub(super) topics: Topics,
+    /// The events that are there, but that order-service has not read.
+    pub(super) unread: BTreeSet<Uuid>,
 }
 
 impl Topics {

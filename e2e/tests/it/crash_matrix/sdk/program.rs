@@ -5,9 +5,9 @@ use std::{future::pending, time::Duration};
 
 use serde::{Deserialize, Serialize};
 use sqlx::PgConnection;
-use tercet_sdk::{Local, Action, Outcome, 
-    Action, Call, Config, Failure, Otherwise, Outcome, Outside, OutsideCall, Result, Running, Saga,
-    Service, Step, Uuid, Wait, json,
+use tercet_sdk::{
+    Action, Call, Config, Failure, Local, Otherwise, Outcome, Outside, OutsideCall, Result,
+    Running, Saga, Service, Step, Uuid, Wait, json,
     untyped::{Command, Reply},
 };
 use tercet_testbed::eventually;
@@ -77,7 +77,11 @@ fn desk(config: Config) -> Service {
         .handle(Action::new("desk", "run"), run)
         .handle_undo(Action::<()>::new("desk", "").undo("undo"), undo)
         .handle_outside(Action::new("desk", "book"), &airline, book)
-        .handle_outside_undo(Action::<()>::new("desk", "").undo("cancel"), &airline, cancel)
+        .handle_outside_undo(
+            Action::<()>::new("desk", "").undo("cancel"),
+            &airline,
+            cancel,
+        )
 }
 
 async fn record(db: &mut PgConnection, effect: &str, call_id: &str) -> Result {

@@ -6,8 +6,8 @@ mod saga;
 mod venue;
 pub(crate) mod with_bank;
 
-use tercet_sdk::{Local, 
-    Config, Saga, Service, sqlx,
+use tercet_sdk::{
+    Config, Local, Saga, Service, sqlx,
     untyped::{Command, Reply},
 };
 use tercet_testbed::{eventually, kafka, postgres::TestDatabase};

@@ -1,8 +1,8 @@
 //! The saga's steps. Those that can be undone come first, then the pivot, which cannot.
 
 use serde::{Deserialize, Serialize};
-use tercet_sdk::{Local, 
-    Saga, Step,
+use tercet_sdk::{
+    Local, Saga, Step,
     untyped::{Command, Reply},
 };
 

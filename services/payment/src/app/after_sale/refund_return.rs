@@ -8,7 +8,8 @@ use tercet_participant::{AdmittedCommand, Handler, Outcome, Transaction};
 
 use crate::{
     app::{
-        Error, RefundPayment,
+        error::Error,
+        refund_payment::RefundPayment,
         state::{Inner, lock_payment},
         transition::command_ref,
     },

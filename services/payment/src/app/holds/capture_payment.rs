@@ -7,7 +7,7 @@ use tercet_telemetry::propagation::current_headers;
 
 use crate::{
     app::{
-        Error,
+        error::Error,
         state::Inner,
         transition::{Transition, command_ref},
     },

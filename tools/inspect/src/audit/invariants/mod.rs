@@ -31,8 +31,6 @@ const STOCK: Part = Part::Database(Service::Inventory);
 const PROCESSOR: Part = Part::Gateway;
 const KAFKA: Part = Part::Kafka;
 
-/// The kind of id in a finding about another installation's events. Nothing is lost then, so it has its own remedy.
-pub(super) const INSTALLATION: &str = "installation";
 const SHARED_TOPIC_REMEDY: &str = "give each installation its own TOPIC_PREFIX, and check the database URLs. Once the other one has left these topics, restart the services with TERCET_TAKE_OVER_TOPICS=true; see tercet explain staging";
 /// The same for a payment with an extra charge. That breaks several invariants, whose own remedies would not end it.
 const EXTRA_CHARGE: &str = "extra_charge";
@@ -71,7 +69,7 @@ impl Invariant {
 
     /// What to do about one of its findings.
     pub fn remedy(&self, finding: &Finding) -> String {
-        if finding.ids.contains_key(INSTALLATION) {
+        if finding.ids.contains_key(super::finding::INSTALLATION) {
             return SHARED_TOPIC_REMEDY.to_owned();
         }
         if let Some(prefix) = finding.ids.get(FORMER_PREFIX) {

@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use self::fixture::*;
 use crate::{
-    audit::{Evidence, Publication, Topics, former::FormerTopics, judge},
+    audit::{Evidence, Publication, Topics, judge, topics::FormerTopics},
     fixture::pending,
     models::Sales,
     records::{Event, Payment, Reservation, Saga},

@@ -1,10 +1,13 @@
 //! The participant. Each handler takes effect once, however often its command arrives.
 
 use serde::{Deserialize, Serialize};
-use tercet_sdk::{Action, Outcome, Call, Config, Outside, OutsideCall, Result, Service, Uuid, sqlx, untyped::Reply};
+use tercet_sdk::{
+    Action, Call, Config, Outcome, Outside, OutsideCall, Result, Service, Uuid, sqlx,
+    untyped::Reply,
+};
 
-use crate::office::undo_named;
 use crate::bank;
+use crate::office::undo_named;
 
 const SEATS: &str = "CREATE TABLE seats (name text PRIMARY KEY, booking uuid, paid_by uuid);
     INSERT INTO seats (name) VALUES ('A1'), ('A2'), ('A3')";
