@@ -1,9 +1,6 @@
 //! Why the service would refuse an action on a saga, for buttons and previews.
-//!
-//! An orchestrator of an earlier release sends no outline. What cannot be known without one is offered, and the
-//! orchestrator decides.
 
-use tercet_client::{stuck::is_unrunnable, view::WholeSagaView};
+use tercet_client::view::WholeSagaView;
 use tercet_contracts::saga::v1::saga::Status;
 use tercet_order_model::saga::StepInfo;
 
@@ -14,10 +11,7 @@ pub(crate) fn retry_refusal(whole: &WholeSagaView) -> Option<&'static str> {
 pub(crate) fn compensate_refusal(whole: &WholeSagaView) -> Option<&'static str> {
     let saga = &whole.saga;
     let is_compensating = saga.saga_status() == Status::Compensating;
-    let is_at_pivot = match &whole.outline {
-        Some(outline) => !outline.can_compensate,
-        None => saga.is_of_an_order() && has_order_reached_pivot(&saga.step),
-    };
+    let is_at_pivot = (whole.outline.as_ref()).is_some_and(|outline| !outline.can_compensate);
     change_refusal(whole)
         .or(is_compensating.then_some("The saga is being compensated already."))
         .or(is_at_pivot.then_some("The saga has reached its pivot, and can only go forward."))
@@ -49,34 +43,7 @@ pub(crate) fn close_as_undone_refusal(whole: &WholeSagaView) -> Option<&'static 
 
 /// What prevents every action that needs the saga's definition.
 fn change_refusal(whole: &WholeSagaView) -> Option<&'static str> {
-    // A sleeping saga is not flagged as stuck yet. But an orchestrator that sends data also sends an outline if it can.
-    let lacks_definition = whole.outline.is_none()
-        && (whole.data.is_some() || is_unrunnable(&whole.saga.stuck_reason));
+    let lacks_definition = whole.outline.is_none();
     retry_refusal(whole).or(lacks_definition
         .then_some("The orchestrator lacks this version of the saga, or cannot read its row."))
-}
-
-#[cfg(test)]
-mod tests {
-    use tercet_contracts::saga::v1 as pb;
-
-    use super::*;
-
-    #[test]
-    fn order_without_an_outline_is_compensated_only_before_its_pivot() {
-        for step in StepInfo::all() {
-            let saga = pb::Saga {
-                kind: step.saga.to_owned(),
-                step: step.name.to_owned(),
-                status: Status::Running.into(),
-                ..Default::default()
-            };
-            let answer = pb::GetSagaResponse {
-                saga: Some(saga),
-                ..Default::default()
-            };
-            let refusal = compensate_refusal(&WholeSagaView::new(answer).unwrap());
-            assert_eq!(refusal.is_none(), step.is_before_pivot(), "{step:?}");
-        }
-    }
 }

@@ -152,3 +152,91 @@ fn can_pair(here: &Recorded, there: &Reported) -> bool {
     let is_converted = here.money.currency != there.money.currency;
     (here.money == there.money || is_converted) && here.may_be_in(&around)
 }
+
+#[cfg(test)]
+mod tests {
+    use tercet_money::{Currency, Money};
+
+    use super::*;
+
+    const START: OffsetDateTime = OffsetDateTime::UNIX_EPOCH;
+
+    fn money(minor: i64, code: &str) -> Money {
+        let currency = Currency::parse(code).unwrap();
+        Money { minor, currency }
+    }
+
+    fn recorded(payment: u128, minor: i64, state: &str) -> Recorded {
+        Recorded {
+            category: Category::Charge,
+            payment_id: Uuid::from_u128(payment),
+            refund_id: None,
+            state: state.into(),
+            money: money(minor, "EUR"),
+            asked_at: START + Duration::minutes(1),
+            known_at: START + Duration::minutes(2),
+        }
+    }
+
+    fn reported(payment: u128, minor: i64, code: &str) -> Side {
+        Side::Reported(Reported {
+            row: 0,
+            transaction: format!("txn_{payment}"),
+            category: Category::Charge,
+            payment_id: Some(Uuid::from_u128(payment)),
+            refund_id: None,
+            lacks_refund_id: false,
+            money: money(minor, code),
+            settled: None,
+            created: START + Duration::minutes(1),
+        })
+    }
+
+    #[test]
+    fn each_kind_of_difference_is_found_with_its_payment() {
+        let charged = (1..=5).map(|payment| recorded(payment, 100, "CHARGED"));
+        let closed = [recorded(6, 0, "VOIDED"), recorded(7, 0, "DECLINED")];
+        let mut sides: Vec<_> = charged.chain(closed).map(Side::Recorded).collect();
+        sides.extend([1, 4, 4, 6, 8].map(|payment| reported(payment, 100, "EUR")));
+        sides.extend([reported(2, 101, "EUR"), reported(3, 100, "USD")]);
+        sides.sort_by_key(Keyed::key);
+        let mut comparison = Comparison::new(START..START + Duration::hours(1));
+        let outcomes = sides.into_iter().flat_map(|side| comparison.add(side));
+        let mut outcomes: Vec<_> = outcomes.collect();
+        outcomes.extend(comparison.finish());
+        let found = outcomes.into_iter().map(|outcome| {
+            let finding = match outcome {
+                Outcome::Compared(finding) => finding,
+                Outcome::WithoutRow(here) => Finding::missing_there(here),
+            };
+            let payment = finding.difference.payment_id.unwrap().as_u128();
+            (
+                payment,
+                finding.difference.kind,
+                finding.late_charge().is_some(),
+            )
+        });
+        let expected = [
+            (1, Kind::Matched, false),
+            (2, Kind::AmountDiffers, false),
+            (3, Kind::AmountDiffers, false),
+            (4, Kind::Matched, false),
+            (4, Kind::Duplicate, false),
+            (5, Kind::MissingThere, false),
+            (6, Kind::MissingHere, true),
+            (8, Kind::MissingHere, false),
+        ];
+        assert_eq!(found.collect::<Vec<_>>(), expected);
+    }
+
+    #[test]
+    fn report_must_have_only_what_certainly_moved_in_its_period() {
+        let is_due = |start, end| {
+            let period = START + Duration::seconds(start)..START + Duration::seconds(end);
+            recorded(1, 100, "CHARGED").is_due_in(&period)
+        };
+        assert!(is_due(0, 121));
+        assert!(!is_due(61, 121), "sent before");
+        assert!(!is_due(0, 120), "stored after");
+    }
+}

@@ -61,18 +61,6 @@ pub struct LateCharge<'a> {
     pub transaction: &'a str,
 }
 
-impl Difference {
-    /// Of a difference in the category `charge`.
-    pub(super) fn late_charge(&self) -> Option<LateCharge<'_>> {
-        let state = self.state.as_deref().map(Status::parse);
-        let is_closed = matches!(state, Some(Ok(Status::Voided | Status::Declined)));
-        (self.kind == Kind::MissingHere && is_closed).then_some(LateCharge {
-            payment_id: self.payment_id?,
-            transaction: self.transaction.as_deref()?,
-        })
-    }
-}
-
 /// A difference, and where the report has it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Finding {
@@ -105,8 +93,15 @@ impl Finding {
     }
 
     pub fn late_charge(&self) -> Option<LateCharge<'_>> {
-        let late = self.difference.late_charge();
-        late.filter(|_| self.category == Category::Charge)
+        let found = &self.difference;
+        let state = found.state.as_deref().map(Status::parse);
+        let is_closed = matches!(state, Some(Ok(Status::Voided | Status::Declined)));
+        let is_unknown_charge =
+            found.kind == Kind::MissingHere && self.category == Category::Charge;
+        (is_unknown_charge && is_closed).then_some(LateCharge {
+            payment_id: found.payment_id?,
+            transaction: found.transaction.as_deref()?,
+        })
     }
 }
 

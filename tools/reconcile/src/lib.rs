@@ -3,14 +3,11 @@
 //! [`settlement`] reads the report and `recorded` the payment database. `identify` finds the payments of rows
 //! without metadata. Both sides are sorted together on disk, so that memory does not grow with them, and compared in
 //! one pass. Nothing is corrected here.
-//!
-//! [`compare()`] and [`Report`] do the same in memory, for programs that have the charges and refunds as values.
 
 mod category;
 mod compare;
 mod finding;
 mod identify;
-mod in_memory;
 mod lookalikes;
 mod output;
 mod period;
@@ -23,10 +20,7 @@ mod unchecked;
 mod uncompared;
 mod zone;
 
-pub use finding::Difference;
-pub use finding::Kind;
-pub use in_memory::RecordedMovement;
-pub use in_memory::{Movement, Report, compare, load};
+pub use finding::{Difference, Kind};
 pub use period::Bound;
 pub use run::{Reconciliation, Sides};
 pub use zone::Zone;

@@ -103,7 +103,7 @@ impl Reconciliation {
 
     /// For Prometheus.
     pub fn metrics(&self) -> anyhow::Result<String> {
-        self.tally.metrics(Some(self.not_checked()))
+        self.tally.metrics(self.not_checked())
     }
 
     fn checked_period(&self) -> Option<Period> {

@@ -78,14 +78,14 @@ impl Tally {
     }
 
     /// For Prometheus.
-    pub(super) fn metrics(&self, not_checked: Option<usize>) -> anyhow::Result<String> {
+    pub(super) fn metrics(&self, not_checked: usize) -> anyhow::Result<String> {
         let counts = self.counts.iter();
         let counts = counts.map(|(kind, count)| (kind.name().replace(' ', "_"), *count));
         textfile::gauge(
             "tercet_settlement_movements",
             "Movements of money, by the result of the last reconciliation",
             "result",
-            counts.chain(not_checked.map(|count| ("not_checked".to_owned(), count))),
+            counts.chain([("not_checked".to_owned(), not_checked)]),
         )
     }
 }

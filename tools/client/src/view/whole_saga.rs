@@ -55,7 +55,7 @@ pub struct WholeSagaView {
     pub sentence: String,
     /// What an operator can do. Empty unless it is stuck.
     pub advice: Vec<String>,
-    /// `None` for an order, and from an orchestrator of an earlier release.
+    /// `None` for an order.
     pub data: Option<Value>,
     /// By step.
     pub results: BTreeMap<String, Value>,
@@ -65,7 +65,7 @@ pub struct WholeSagaView {
     pub failure_message: String,
     /// `REASON: text`; empty unless it is stuck.
     pub stuck_cause: String,
-    /// `None` if the orchestrator cannot run the saga, or is of an earlier release.
+    /// `None` if the orchestrator cannot run the saga.
     pub outline: Option<OutlineView>,
     /// Oldest first.
     pub log: Vec<SagaLogView>,

@@ -16,5 +16,3 @@ pub(super) use contents::{Contents, Sum};
 pub use parser::Options;
 pub(super) use parser::{Reported, read};
 pub(super) use references::References;
-
-pub use super::in_memory::{Line, Settlement};
