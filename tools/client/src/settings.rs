@@ -157,13 +157,10 @@ pub fn parse_time(text: &str) -> Result<OffsetDateTime, &'static str> {
     time.ok_or("must be a time with its zone, such as 2026-03-01T09:00:00Z, or an age, such as 90m, 26h or 7d")
 }
 
-/// The time `90s`, `90m`, `26h` or `7d` ago.
+/// The time that was `90m`, `26h` or `7d` ago.
 pub fn parse_age(text: &str) -> Option<OffsetDateTime> {
-    let mut units = [('s', 1), ('m', 60), ('h', 3_600), ('d', 86_400)].into_iter();
-    let (count, seconds) =
-        units.find_map(|(unit, seconds)| Some((text.strip_suffix(unit)?, seconds)))?;
-    let count: u32 = count.parse().ok()?;
-    now().checked_sub(time::Duration::seconds(i64::from(count) * seconds))
+    let age = humantime::parse_duration(text).ok()?;
+    now().checked_sub(age.try_into().ok()?)
 }
 
 /// This machine's clock.

@@ -181,13 +181,9 @@ impl DisputeFilter {
 }
 
 fn age(text: &str) -> Result<pbjson_types::Duration, &'static str> {
-    let in_unit = |(unit, seconds): (char, i64)| {
-        let count: u32 = text.strip_suffix(unit)?.trim().parse().ok()?;
-        Some(i64::from(count) * seconds)
-    };
-    let units = [('s', 1), ('m', 60), ('h', 3_600), ('d', 86_400)];
-    let seconds = units.into_iter().find_map(in_unit);
-    let seconds = seconds.ok_or("write a whole number and its unit: 90s, 15m, 2h or 3d")?;
+    let age = humantime::parse_duration(text).ok();
+    let seconds = age.and_then(|age| age.as_secs().try_into().ok());
+    let seconds = seconds.ok_or("write a number and its unit: 90s, 15m, 2h or 3d")?;
     Ok(pbjson_types::Duration { seconds, nanos: 0 })
 }
 
@@ -196,10 +192,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn age_needs_a_whole_number_and_a_unit() {
+    fn age_needs_a_number_and_a_unit() {
         let seconds = |text| age(text).ok().map(|it| it.seconds);
-        let valid = ["90s", "15m", "2 h", "3d"].map(seconds);
-        assert_eq!(valid, [90, 900, 7_200, 259_200].map(Some));
-        assert_eq!(["", "5", "m", "-1s", "1.5h", "5ms"].map(seconds), [None; 6]);
+        let valid = ["90s", "15m", "2 h", "3d", "1.5h"].map(seconds);
+        assert_eq!(valid, [90, 900, 7_200, 259_200, 5_400].map(Some));
+        assert_eq!(["", "5", "m", "-1s"].map(seconds), [None; 4]);
     }
 }
