@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks that each published package has the licences, and compiles from its own files.
+# Checks that the package of each library has the licences, and compiles from its own files, as `cargo vendor` needs.
 # With --licences it checks only the first, which takes seconds. With --alone each package gets only its own features,
 # so the dependencies are built again for most packages.
 set -euo pipefail
@@ -8,7 +8,7 @@ cd "$(dirname "$0")/.."
 fail() { printf 'packages: %s\n' "$*" >&2; exit 1; }
 
 names=()
-for manifest in $(git grep --untracked -LE '^(publish = false|\[workspace\])' -- '*/Cargo.toml'); do
+for manifest in {proto,libs/*,libs/internal/*}/Cargo.toml; do
   name=$(awk -F '"' '/^name = / { print $2; exit }' "$manifest")
   files=$(cargo package --quiet --list --allow-dirty --exclude-lockfile --package "$name")
   for licence in LICENSE-*; do
@@ -16,7 +16,6 @@ for manifest in $(git grep --untracked -LE '^(publish = false|\[workspace\])' --
   done
   names+=("$name")
 done
-[ ${#names[@]} -gt 0 ] || fail "git lists no package"
 [ "${1:-}" != --licences ] || exit 0
 
 [ -L proto/LICENSE-MIT ] || fail "this clone has text files in place of links: clone it with core.symlinks=true"
@@ -28,9 +27,6 @@ cargo fetch --locked
 names+=(tercet-test-features)
 package() { cargo package --quiet --offline --no-verify --allow-dirty --exclude-lockfile --target-dir "$work" "$@"; }
 package "${names[@]/#/--package=}"
-# The labs need it, and it is no member of the workspace.
-package --manifest-path mini/Cargo.toml
-names+=(tercet-listings)
 
 # Cargo's own verification takes the other packages from a temporary registry, and a registry's crate is cached by its
 # version, which does not change with each commit here. So the packages are unpacked into a workspace instead.

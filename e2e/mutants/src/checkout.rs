@@ -120,8 +120,7 @@ impl Checkout {
 
     /// Returns the test program, or the compiler's errors.
     async fn build(&self, bug: &Bug) -> anyhow::Result<Result<PathBuf, String>> {
-        let (_, folder) = bug.folder().split_once('/').unwrap_or_default();
-        let package = format!("tercet-{}", folder.replace('/', "-"));
+        let manifest = format!("{}/Cargo.toml", bug.folder());
         let kind: &[&str] = match bug.test {
             Test::Unit(_) => &["--lib"],
             Test::It(_) | Test::Interleavings => &["--test", "it"],
@@ -132,8 +131,8 @@ impl Checkout {
                 "--no-run",
                 "--color",
                 "never",
-                "--package",
-                &package,
+                "--manifest-path",
+                &manifest,
             ])
             .args(kind)
             .current_dir(&self.source)

@@ -4,13 +4,13 @@ use std::{fs, process::Command};
 
 use crate::{
     fixture::program,
-    layers::{entries, folders_in, root},
+    layers::{entries, libraries},
     readme::{answers_as_it_shows, is_shown},
 };
 
 #[test]
 fn libraries_have_documented_examples() {
-    for library in folders_in(&root().join("libs")) {
+    for library in libraries() {
         let readme = fs::read_to_string(library.join("README.md")).unwrap();
         let examples = entries(&library.join("examples"));
         assert!(!examples.is_empty(), "{}", library.display());
@@ -25,7 +25,7 @@ fn libraries_have_documented_examples() {
 #[test]
 #[ignore = "slow: make test-all"]
 fn examples_print_the_output_shown_in_the_readme() {
-    for library in folders_in(&root().join("libs")) {
+    for library in libraries() {
         let readme = fs::read_to_string(library.join("README.md")).unwrap();
         answers_as_it_shows(&readme);
     }

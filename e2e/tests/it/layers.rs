@@ -103,7 +103,7 @@ fn libraries_do_not_depend_on_services() {
     outside.push("tercet_contracts".to_owned());
     outside.extend(services().map(|it| format!("tercet_{it}_model")));
     let strangers = |name: &String| outside.contains(name);
-    for library in folders_in(&root().join("libs")) {
+    for library in libraries_and_helpers() {
         let known: Vec<_> = dependencies(&library)
             .into_iter()
             .filter(strangers)
@@ -305,6 +305,17 @@ fn package_name(package: &Path) -> String {
     let manifest = fs::read_to_string(package.join("Cargo.toml")).unwrap();
     let name = manifest.lines().find_map(|it| it.strip_prefix("name = "));
     name.unwrap().trim_matches('"').replace('-', "_")
+}
+
+/// The folders of the libraries that users install.
+pub(crate) fn libraries() -> Vec<PathBuf> {
+    let mut folders = folders_in(&root().join("libs"));
+    folders.retain(|folder| is_package(folder));
+    folders
+}
+
+fn libraries_and_helpers() -> Vec<PathBuf> {
+    [libraries(), folders_in(&root().join("libs/internal"))].concat()
 }
 
 pub(crate) fn folders_in(folder: &Path) -> Vec<PathBuf> {

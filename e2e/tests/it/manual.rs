@@ -127,7 +127,7 @@ fn install_lines_work_from_a_git_url() {
 }
 
 fn library_readmes() -> String {
-    let libraries = folders_in(&root().join("libs")).into_iter();
+    let libraries = crate::layers::libraries().into_iter();
     let folders = libraries.chain([root().join("libs")]);
     folders
         .map(|folder| fs::read_to_string(folder.join("README.md")).unwrap())

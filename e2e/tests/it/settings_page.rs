@@ -70,7 +70,8 @@ fn page_is_what_the_programs_say() {
 #[test]
 fn page_has_every_variable_of_the_code() {
     let page = fs::read_to_string(root().join("docs/reference/settings.md")).unwrap();
-    let packages = ["libs", "services", "tools"].map(|it| folders_in(&root().join(it)));
+    let packages =
+        ["libs", "libs/internal", "services", "tools"].map(|it| folders_in(&root().join(it)));
     let sources = packages.iter().flatten().map(|it| it.join("src"));
     let code = sources
         .filter(|it| it.is_dir())

@@ -15,7 +15,6 @@ use tercet_client::{
 
 use crate::{
     command::Command,
-    restored,
     visit::{ACTOR_COOKIE, Visit},
 };
 

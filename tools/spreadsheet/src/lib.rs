@@ -1,4 +1,19 @@
-#![doc = include_str!("../README.md")]
+//! Reads CSV files and workbooks as people save them, in one pass and with flat memory. A value with two meanings is
+//! refused, with its row, its column and a remedy. `docs/reference/files.md` lists what is accepted.
+//!
+//! [`open`] finds the delimiter and the header. [`Numbers`] and [`Dates`] read the cells of a file in one notation.
+//!
+//! A spreadsheet runs a cell that begins with `=`, `+`, `-` or `@`, and turns `007` into 7. `marked` and `marked_code`
+//! put `'` before such text, and the reader removes it again.
+//!
+//! ```rust
+//! use tercet_spreadsheet::{marked, marked_code, text};
+//!
+//! assert_eq!(marked("=1+1"), "'=1+1");
+//! assert_eq!(marked_code("007"), "'007");
+//! assert_eq!(text::verbatim(b"'=1+1"), "=1+1");
+//! ```
+
 #![warn(missing_docs)]
 
 mod amount;

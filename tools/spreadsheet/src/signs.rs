@@ -60,6 +60,14 @@ pub(crate) fn is_of(unit: &str, currency: Currency) -> bool {
         || ['$', '¥', '£'].into_iter().any(has_country)
 }
 
+/// Whether `text` is the code or a sign of any currency. A single Latin letter is more often a unit, such as litres.
+#[cfg(feature = "workbooks")]
+pub(crate) fn is_of_any(text: &str) -> bool {
+    let text = text.replace('.', "");
+    text.len() > 1
+        && (Currency::parse(&text).is_ok() || SIGNS.values().flatten().any(|it| *it == text))
+}
+
 #[cfg(test)]
 mod tests {
     use encoding_rs::{EUC_KR, SHIFT_JIS, WINDOWS_1251};

@@ -182,7 +182,7 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a call that was put off hides an earlier error",
-        file: "libs/sdk/src/participant/store.rs",
+        file: "libs/sdk/src/participant/ends.rs",
         before: "if *may_have_effect => (None, Some(PUT_OFF))",
         after: "if *may_have_effect => (None, Some(ONLY_PUT_OFF))",
         test: It("market::limits::refusal_after_not_now_is_final_unless_an_error_came_before"),

@@ -78,7 +78,8 @@ fn crash_point_names_are_unique() {
 
 /// Everything that makes data durable in production, by file; except the function itself.
 fn sources() -> Vec<(String, String)> {
-    let folders = ["libs", "services", "services/shared"].map(|folder| root().join(folder));
+    let folders =
+        ["libs", "libs/internal", "services", "services/shared"].map(|folder| root().join(folder));
     let packages = folders.iter().flat_map(|folder| folders_in(folder));
     packages
         .flat_map(|package| [package.join("model"), package])

@@ -47,7 +47,7 @@ pub(super) async fn publish(
 async fn records_around_the_change_are_read_in_a_long_topic() {
     let topic = kafka::unique("around");
     kafka::create_topic(&topic, 1).await;
-    let began = OffsetDateTime::now_utc() - Duration::hours(1);
+    let began = tercet_client::settings::now() - Duration::hours(1);
     let producer = producer();
     let sent = (0..500).map(|second| {
         let headers = BTreeMap::from([("second".to_owned(), second.to_string())]);

@@ -7,12 +7,7 @@ use std::panic::AssertUnwindSafe;
 
 use futures::FutureExt as _;
 
-use crate::{
-    fixture,
-    layers::{folders_in, root},
-    outside_project::read,
-    test_features::crates,
-};
+use crate::{fixture, outside_project::read, test_features::crates};
 use example::Example;
 
 const OUTBOX: &str = "libs/outbox/schema.sql";
@@ -113,7 +108,7 @@ async fn check(library: &str) {
 }
 
 fn libraries() -> Vec<String> {
-    let folders = folders_in(&root().join("libs")).into_iter();
+    let folders = crate::layers::libraries().into_iter();
     folders
         .map(|it| it.file_name().unwrap().to_str().unwrap().to_owned())
         .collect()

@@ -87,7 +87,7 @@ fn model_crates_use_neither_tonic_nor_kafka() {
 #[test]
 fn sdk_needs_nothing_of_the_shop_and_participant_no_service_kit() {
     let lock = fs::read_to_string(root().join("Cargo.lock")).unwrap();
-    let libraries = folders_in(&root().join("libs"));
+    let libraries = super::libraries_and_helpers();
     let libraries: Vec<String> = libraries.iter().map(|it| package_name(it)).collect();
     let mut others = needed_by("tercet-sdk", &lock);
     assert!(others.contains("tercet-participant"));

@@ -1,7 +1,7 @@
 //! A participant of the SDK.
 
 use sqlx::PgPool;
-use tercet_sdk::{Action, Call, Config, Outcome, Result, Service, untyped::Reply};
+use tercet_sdk::{Action, Call, Config, Outcome, Result, Service};
 use tercet_testbed::{kafka, postgres::TestDatabase};
 
 use super::{

@@ -1,4 +1,46 @@
-#![doc = include_str!("../README.md")]
+//! Named points in a program at which a test can abort the process, as a power failure would: no unwinding, no
+//! destructors, no flush.
+//!
+//! A service that must survive a crash at any line has to be crashed there. Each action that outlives the process (a
+//! commit, a call, a message) stands between two points, and a test selects the one at which the process aborts.
+//!
+//! # Guarantees
+//!
+//! - `durable("payment.mark", tx.commit())` stands between the points `payment.mark.before` and `payment.mark.after`,
+//!   and counts `tercet_db_commits_total{transaction="payment.mark"}`. [`commit`] takes a result, and rolls back
+//!   instead if that is an error. [`around`] is for anything that is not a commit.
+//! - The whole process aborts. A panic would end one task only, and run destructors.
+//! - Without the variables below, a point costs two loads and two branches. Release builds have no points, unless the
+//!   feature `enabled` is on.
+//!
+//! # Example
+//!
+//! ```rust
+//! use tercet_crash_point::{around, durable};
+//!
+//! async fn refund(pool: &sqlx::PgPool, call_processor: impl Future<Output = ()>) -> Result<(), sqlx::Error> {
+//!     around("processor.refund", call_processor).await;
+//!     let tx = pool.begin().await?;
+//!     // Store the result in `tx` here.
+//!     durable("payment.mark", tx.commit()).await?;
+//!     Ok(())
+//! }
+//! ```
+//!
+//! The environment selects one point per process. It is read once:
+//!
+//! ```console
+//! $ TERCET_CRASH_AT=payment.mark.before   payment-service    # aborts before the first such commit
+//! $ TERCET_CRASH_AT=payment.mark.after:3  payment-service    # aborts after the third
+//! $ TERCET_STOP_AT=payment.mark.before    payment-service    # stops there until SIGCONT, like a suspended machine
+//! $ TERCET_CRASH_AT=list                  payment-service    # never aborts, and prints each point that it passes
+//! ```
+//!
+//! One line on stderr names the point. The process exits with SIGABRT.
+//!
+//! A test can also crash one thread instead of a process, with `halt_this_thread_after`. `make crash-matrix` crashes
+//! Tercet at each of its points.
+
 #![warn(missing_docs)]
 
 mod halt;

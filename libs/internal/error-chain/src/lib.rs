@@ -1,4 +1,35 @@
-#![doc = include_str!("../README.md")]
+//! An error and all its causes in one line, for logs and health checks.
+//!
+//! `Display` of a well-made error does not repeat its `source()`, so a log line with only the outermost error lacks the
+//! cause.
+//!
+//! ```rust
+//! use std::{error::Error, fmt, io};
+//!
+//! use tercet_error_chain::chain;
+//!
+//! #[derive(Debug)]
+//! struct CannotSave(io::Error);
+//!
+//! impl fmt::Display for CannotSave {
+//!     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+//!         f.write_str("cannot save the order")
+//!     }
+//! }
+//!
+//! impl Error for CannotSave {
+//!     fn source(&self) -> Option<&(dyn Error + 'static)> {
+//!         Some(&self.0)
+//!     }
+//! }
+//!
+//! let error = CannotSave(io::Error::other("disk full"));
+//! assert_eq!(chain(&error), "cannot save the order: disk full");
+//! ```
+//!
+//! A cause whose text the previous error already ends with is not repeated. `redact` makes such a text safe to store
+//! and to show: one short line, without passwords and keys. There are no dependencies.
+
 #![warn(missing_docs)]
 
 mod redact;

@@ -1,4 +1,33 @@
-#![doc = include_str!("../README.md")]
+//! Finds out whether a service can work on its PostgreSQL database, and names the remedy if it cannot. The services use
+//! it for `/readyz`, and `tercet doctor` for the same check from outside.
+//!
+//! | fault | found by |
+//! |---|---|
+//! | a standby, or a read-only database | `transaction_read_only` |
+//! | an encoding other than UTF8 | `server_encoding` |
+//! | a missing table, column or privilege | the catalog, compared with the `CREATE TABLE`, `ADD COLUMN` and `GRANT` statements of the migrations |
+//! | a sequence that is behind its table, or exhausted | its next value, if the role has `SELECT` on it |
+//! | anything else that fails a write: a trigger, a constraint, a policy, a full disk | *trials*: the service's main writes with made-up rows, in a transaction that is rolled back |
+//!
+//! A fault in a table that has a trial is *blocking*. No caller's input is involved, and a lock conflict or a timeout
+//! is an error of the check, not a fault.
+//!
+//! The module `compatibility` decides whether a program may run on a schema that a newer release has migrated.
+//!
+//! The module `stalls` names why work waits on a server that answers: a lock on a whole table, or a synchronous standby
+//! that is away.
+//!
+//! The module `restore` finds what a restore can leave wrong although every statement succeeds: missing indexes and
+//! triggers, disabled triggers, tables of another owner, and a role without its timeouts.
+//!
+//! # Limits
+//!
+//! - A trial advances sequences and leaves dead rows for autovacuum. It fires triggers, so one with an effect outside
+//!   the transaction has that effect.
+//! - A full disk is found when a trial needs a new page. A commit that fails is not found.
+//! - Migrations are read with keywords in upper case and names without quotes. `RENAME` and `REVOKE` are not read, and
+//!   `DROP` only for the indexes and triggers that the module `restore` checks. Every grant counts as the service's.
+
 #![warn(missing_docs)]
 
 mod catalog;

@@ -1,4 +1,64 @@
-#![doc = include_str!("../README.md")]
+//! Closes the connections of a [sqlx](https://docs.rs/sqlx) pool when its PostgreSQL server stops answering, so that
+//! the process recovers without a restart.
+//!
+//! A host that loses its power, or a firewall that drops a connection, closes nothing: the connection is half-open, and
+//! a transaction on it waits for an answer that never comes. libpq has keepalives and `tcp_user_timeout` for this; sqlx
+//! 0.9 has neither, and gives no access to the socket. The kernel gives up after a quarter of an hour, or never if the
+//! request had arrived. Dropping the waiting transaction does not help: sqlx then pings the connection before it takes
+//! it back, without a timeout, and a `begin` dropped halfway leaves a transaction open for the next user.
+//!
+//! [`Liveness::watch`] awaits a transaction for longer than any can take. Then it shuts down this process's TCP
+//! connections to that server. Every pending read ends with an I/O error, sqlx discards those connections, and the pool
+//! opens new ones when they are needed.
+//!
+//! ```rust,no_run
+//! use std::time::Duration;
+//! use tercet_postgres_liveness::Liveness;
+//!
+//! async fn mark_paid() -> Result<(), sqlx::Error> {
+//!     let pool = sqlx::PgPool::connect("postgres://app@db/shop").await?;
+//!     let liveness = Liveness::new(&pool, Duration::from_secs(60));
+//!
+//!     let paid = liveness.watch(async {
+//!         let mut tx = pool.begin().await?;
+//!         sqlx::query("UPDATE orders SET status = 'PAID' WHERE id = 7").execute(&mut *tx).await?;
+//!         tx.commit().await
+//!     });
+//!     paid.await?;        // sqlx::Error::Io after a minute without an answer; the next call gets a new connection
+//!     Ok(())
+//! }
+//! ```
+//!
+//! # Why not a deadline
+//!
+//! If a connection is your own, put a deadline on the work and drop the connection; that is simpler, and needs no
+//! library. It is not enough for a pool of sqlx 0.9. The pool pings every connection that is returned, in a task of its
+//! own and without a timeout. If the host disappears during that ping, the connection keeps its permit in the pool, and
+//! only closing its socket ends the wait.
+//!
+//! In ten outages each, a busy pool of three connections lost all its permits with a deadline alone. It lost up to two
+//! with a timed ping in `after_release`, and up to one with `detach`.
+//!
+//! This library finds the sockets through `/dev/fd`, because sqlx does not expose them. Do not copy that for a client
+//! that does.
+//!
+//! # Notes
+//!
+//! | | |
+//! |---|---|
+//! | The limit | Longer than the pool's `acquire_timeout` and the server's `statement_timeout` for all statements together. A statement that is still waiting then counts as lost. |
+//! | A lost COMMIT | It may have taken effect. Retry with an idempotency key, as after any lost connection. |
+//! | A server that was only frozen or paused | Within the limit nothing is lost. After it, the transactions roll back when the server continues, except for a COMMIT that it had received. |
+//! | Which connections | All of this process to the server's address and port. Other pools and listeners on that server get an error for each of their connections, and reconnect, too. |
+//! | A host name | A thread resolves it every 3 s while a `Liveness` exists, so create one with the pool and keep it. A former address counts for an hour, and then for as long as it has a connection, because DNS changes at a failover and may be down in an outage. A connection to an address that none of these lookups returned is not closed. |
+//! | A program with one database | It can call [`match_servers_by_port`], as Tercet's services do. Then no name is resolved, and all connections to the server's port are closed, on any host. |
+//! | Waiting for a connection | [`Liveness::watch`] does not bound it; the pool's `acquire_timeout` does. |
+//! | Locks of the lost session | The server keeps them until it notices: set `idle_in_transaction_session_timeout` and `tcp_keepalives_idle` there. |
+//! | Platforms | Linux and macOS. On Windows nothing is closed, and an error is logged. |
+//!
+//! An application that probes its database can call [`Liveness::close_connections`] as soon as the probe gets no
+//! answer, instead of waiting for the limit.
+
 #![warn(missing_docs)]
 
 mod names;

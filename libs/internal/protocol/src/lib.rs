@@ -1,4 +1,20 @@
-#![doc = include_str!("../README.md")]
+//! The Protobuf package `tercet.saga.v1` in Rust: a command's context and ack, the service of a participant without a
+//! `.proto` file, and the administration of sagas. It does not depend on the shop's packages. Two fields of the admin
+//! API are still named after orders: `order_id` is the same as `subject_id`, and `order_end` is an alternative to
+//! `end`.
+//!
+//! ```rust
+//! use tercet_protocol::{command::command_id, v1::Direction};
+//!
+//! let id = command_id(uuid::Uuid::nil(), "book-room", Direction::Backward);
+//! assert!(id.ends_with(":book-room:backward"));
+//! ```
+//!
+//! The module `v1` has the whole package as ordinary prost types. Messages can gain fields, so end a struct literal
+//! with `..Default::default()`.
+//!
+//! `docs/reference/protocol.md` defines what the messages mean, and `tercet-sdk` implements it. The folder `proto`
+//! links to the repository's definitions, so that a package of this crate contains them.
 
 pub mod command;
 pub mod request;

@@ -1,4 +1,26 @@
-#![doc = include_str!("../README.md")]
+//! UUIDs with a type for each kind of thing, so that an order's id cannot be passed where a payment's is expected.
+//!
+//! ```rust
+//! use tercet_typed_id::{InvalidId, typed_id};
+//!
+//! typed_id! {
+//!     /// An order.
+//!     pub OrderId
+//! }
+//! typed_id! {
+//!     /// The payment of an order.
+//!     pub PaymentId
+//! }
+//!
+//! let order = OrderId::new();                                   // UUIDv7: sorted by time, which keeps indexes small
+//! assert_eq!(OrderId::parse(&order.to_string()), Ok(order));
+//! assert_eq!(PaymentId::parse("order-7"), Err(InvalidId));
+//! assert_eq!(OrderId::from(order.uuid()), order);               // for the database
+//! ```
+//!
+//! Each type is `Copy`, ordered and hashable, and has the same text and the same serde form as its UUID. The order of
+//! two ids promises nothing about the order of two events.
+
 #![warn(missing_docs)]
 
 #[doc(hidden)]

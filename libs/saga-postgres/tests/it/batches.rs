@@ -272,12 +272,8 @@ impl Participants<Trip> for Together {
         Participants::<Trip>::send(&self.participants, command).await
     }
 
-    fn read(
-        &self,
-        outcome: &OutcomeEvent,
-        _: &<Trip as tercet_saga::Saga>::Data,
-    ) -> Result<Reply, ReadError> {
-        Participants::<Trip>::read(&self.participants, outcome)
+    fn read(&self, outcome: &OutcomeEvent, data: &Data) -> Result<Reply, ReadError> {
+        Participants::<Trip>::read(&self.participants, outcome, data)
     }
 
     async fn run_local(

@@ -4,7 +4,7 @@ use sqlx::{
     AssertSqlSafe, SqlStr,
     migrate::{Migration, MigrationType, Migrator},
 };
-use tercet_sdk::{Action, Call, Config, Outcome, Result, Service, Step, Uuid, untyped::Reply};
+use tercet_sdk::{Action, Call, Config, Outcome, Result, Service, Step, Uuid};
 use tercet_testbed::postgres::{TestDatabase, create_roles, server_url};
 
 use crate::office::statement;

@@ -3,9 +3,7 @@
 use std::ops::RangeBounds;
 
 use tercet_connect::kafka::{KafkaSettings, Members};
-use tercet_sdk::{
-    Action, Call, Config, Outcome, Result, Running, Service, Step, Uuid, sqlx, untyped::Reply,
-};
+use tercet_sdk::{Action, Call, Config, Outcome, Result, Running, Service, Step, Uuid, sqlx};
 use tercet_testbed::{eventually, kafka, postgres::TestDatabase};
 
 use crate::{

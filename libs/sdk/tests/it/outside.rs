@@ -7,9 +7,7 @@ use std::{
     time::Duration,
 };
 
-use tercet_sdk::{
-    Action, Call, Outcome, Outside, OutsideCall, Result, Running, Step, Uuid, Value, untyped::Reply,
-};
+use tercet_sdk::{Action, Call, Outcome, Outside, OutsideCall, Result, Running, Step, Uuid, Value};
 use tercet_testbed::eventually;
 use tokio::sync::Semaphore;
 

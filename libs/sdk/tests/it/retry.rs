@@ -5,7 +5,7 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-use tercet_sdk::{Action, Call, Outcome, Step, Uuid, untyped::Reply};
+use tercet_sdk::{Action, Call, Outcome, Step, Uuid};
 
 use crate::office::{Office, office, quick, report, retry, saga};
 

@@ -9,7 +9,7 @@ use std::{
 
 use tercet_sdk::{
     Action, Call, Outcome, Outside, OutsideCall, Result, Service, Status, Step, Uuid,
-    testing::Faults, untyped::Reply,
+    testing::Faults,
 };
 use tercet_testbed::postgres::server_url;
 

@@ -6,7 +6,7 @@ use futures::future::join_all;
 use sqlx::AssertSqlSafe;
 use tercet_sdk::{
     Action, Call, Config, Failure, Outcome, Result, Running, Saga, Service, Step, Timing, Uuid,
-    testing::Faults, untyped::Reply,
+    testing::Faults,
 };
 use tercet_testbed::{
     eventually, kafka,

@@ -1,7 +1,8 @@
 //! The gRPC services of `tercet.admin.v1`, which each service serves over its own database. This is not a
 //! service of its own, and not under `libs/`, because it depends on Tercet's contracts.
 //!
-//! The SQL for the outbox is here. A service adds the SQL for its other tables as [`Queries`].
+//! The SQL for the outbox is here. A service adds the SQL for its other tables as [`Queries`]. It takes `find_id` from
+//! its model crate, so that `tercet why` runs the same query.
 
 #![warn(missing_docs)]
 
@@ -48,7 +49,3 @@ pub trait ExternalIds: Send + Sync + 'static {
         id: &str,
     ) -> impl Future<Output = Result<Option<String>, Self::Error>> + Send;
 }
-
-#[cfg(doctest)]
-#[doc = include_str!("../README.md")]
-struct ReadmeExamples;

@@ -1,4 +1,40 @@
-#![doc = include_str!("../README.md")]
+//! The base of the services' model crates: `tercet-order-model`, `tercet-payment-model` and `tercet-inventory-model`.
+//! Each of them has one service's states and rows, and a `Model` with its lookup of ids, its trial writes and its rules
+//! for archiving. The service and the tools both use it. None of these crates depends on tonic or Kafka.
+//!
+//! | module | contents |
+//! |---|---|
+//! | the root | `Model`; `row!` and `Stored`, which declare a row and its SELECT; `When`, a time by the database's clock |
+//! | `lookup` | the lookup of ids, for `tercet why` and the console's search |
+//! | `outbox`, `guard` | the rows of the library tables that several services have |
+//! | `locks` | the transactions that hold an order's rows, or whole tables |
+//! | `archive` | the form of the rules for archiving, and their statements |
+//! | `audit` | how the audit finds a service's aggregates and reads their rows |
+//! | `installation` | the identity of a service's database, and whether it has been restored |
+//! | `server` | whether a database has lost events when its server has changed |
+//! | `detach`, `set_aside` | how the copy of a database gets an identity of its own, and how that is undone |
+//!
+//! The tables that only the order service has (sagas, inbox, idempotency keys) are in `tercet-order-model`. Its rules
+//! for archiving orders are in its module `archive`, not in its `Model`.
+//!
+//! A row, which `tercet_model::of` reads for one id and `tercet_model::all` for all:
+//!
+//! ```rust
+//! use tercet_model::{Stored, When, row};
+//!
+//! row! {
+//!     pub struct Shipment {
+//!         pub order_id: uuid::Uuid,
+//!         pub changed: When,
+//!     }
+//! }
+//!
+//! impl Stored for Shipment {
+//!     const SELECT: &'static str = "
+//!         SELECT order_id, ARRAY[updated_at, now()] AS changed
+//!           FROM shipments WHERE $1::uuid IS NULL OR order_id = $1";
+//! }
+//! ```
 
 pub mod archive;
 pub mod audit;

@@ -9,7 +9,6 @@ use serde::Serialize;
 use tercet_client::service::{PerService, Service};
 use tercet_processor::Scratch;
 use time::OffsetDateTime;
-use uuid::Uuid;
 
 use super::{
     Evidence, LeftOut, TopicSource, Topics,

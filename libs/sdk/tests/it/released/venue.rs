@@ -1,6 +1,6 @@
 //! The participant. Each handler takes effect once, however often its command arrives.
 
-use tercet_sdk::{Action, Call, Config, Outcome, Result, Service, sqlx, untyped::Reply};
+use tercet_sdk::{Action, Call, Config, Outcome, Result, Service, sqlx};
 
 use crate::office::undo_named;
 

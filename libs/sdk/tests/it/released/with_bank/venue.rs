@@ -3,7 +3,6 @@
 use serde::{Deserialize, Serialize};
 use tercet_sdk::{
     Action, Call, Config, Outcome, Outside, OutsideCall, Result, Service, Uuid, sqlx,
-    untyped::Reply,
 };
 
 use crate::bank;
