@@ -76,11 +76,6 @@ pub fn inject_metadata(metadata: &mut MetadataMap) {
     *metadata = MetadataMap::from_headers(headers);
 }
 
-/// The context that a caller sent, to be stored or passed to [`set_parent`].
-pub fn extract_metadata(metadata: &MetadataMap) -> BTreeMap<String, String> {
-    headers_of(&extract(&Metadata(metadata)))
-}
-
 /// Adds the current span's context to the headers of an HTTP request.
 pub fn inject_http(headers: &mut HeaderMap) {
     inject(&mut Http(headers));
@@ -132,18 +127,6 @@ impl Extractor for StoredHeaders<'_> {
 
     fn keys(&self) -> Vec<&str> {
         self.0.keys().map(String::as_str).collect()
-    }
-}
-
-struct Metadata<'a>(&'a MetadataMap);
-
-impl Extractor for Metadata<'_> {
-    fn get(&self, key: &str) -> Option<&str> {
-        self.0.get(key)?.to_str().ok()
-    }
-
-    fn keys(&self) -> Vec<&str> {
-        Vec::new() // the W3C propagator reads headers by name
     }
 }
 
