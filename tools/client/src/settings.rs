@@ -157,10 +157,19 @@ pub fn parse_time(text: &str) -> Result<OffsetDateTime, &'static str> {
     time.ok_or("must be a time with its zone, such as 2026-03-01T09:00:00Z, or an age, such as 90m, 26h or 7d")
 }
 
+/// Parses an age such as `90m`, `26h` or `7d`.
+///
+/// For humantime, `15M` is months and `5ms` is milliseconds. Both are more likely mistyped minutes, and are refused.
+pub(crate) fn age(text: &str) -> Option<Duration> {
+    const AGE_MAX: Duration = Duration::from_hours(100 * 365 * 24);
+    let age = humantime::parse_duration(text).ok()?;
+    (!text.contains('M') && !text.contains("ms") && age.subsec_nanos() == 0 && age <= AGE_MAX)
+        .then_some(age)
+}
+
 /// The time that was `90m`, `26h` or `7d` ago.
 pub fn parse_age(text: &str) -> Option<OffsetDateTime> {
-    let age = humantime::parse_duration(text).ok()?;
-    now().checked_sub(age.try_into().ok()?)
+    age(text).map(|age| now() - age)
 }
 
 /// This machine's clock.

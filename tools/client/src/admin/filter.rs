@@ -181,7 +181,7 @@ impl DisputeFilter {
 }
 
 fn age(text: &str) -> Result<pbjson_types::Duration, &'static str> {
-    let age = humantime::parse_duration(text).ok();
+    let age = crate::settings::age(text);
     let seconds = age.and_then(|age| age.as_secs().try_into().ok());
     let seconds = seconds.ok_or("write a number and its unit: 90s, 15m, 2h or 3d")?;
     Ok(pbjson_types::Duration { seconds, nanos: 0 })
@@ -196,6 +196,7 @@ mod tests {
         let seconds = |text| age(text).ok().map(|it| it.seconds);
         let valid = ["90s", "15m", "2 h", "3d", "1.5h"].map(seconds);
         assert_eq!(valid, [90, 900, 7_200, 259_200, 5_400].map(Some));
-        assert_eq!(["", "5", "m", "-1s"].map(seconds), [None; 4]);
+        let refused = ["", "5", "m", "-1s", "5ms", "1000ms", "5us", "15M", "9000y"];
+        assert_eq!(refused.map(seconds), [None; 9]);
     }
 }
