@@ -20,18 +20,58 @@ impl FromStr for Encoding {
             .iter()
             .find_map(|it| encoding_rs::Encoding::for_label(it.as_bytes()));
         found.filter(|it| *it != REPLACEMENT).map(Self).ok_or_else(|| {
-            let remedy = "use a name such as windows-1250, windows-1251, windows-1252, macintosh or utf-8";
+            let remedy = "use a name such as windows-1250, windows-1251, windows-1252, macintosh, shift_jis or utf-8";
             Problem::new(format!("{name:?} is not an encoding"), remedy)
         })
     }
 }
 
-pub(crate) fn not_utf8(row: usize) -> Problem {
-    Problem::new(
-        format!("row {row} is not in UTF-8"),
-        "save the file as CSV UTF-8, or name its encoding: in Western Europe and the Americas, Excel's is \
-         --encoding windows-1252",
-    )
+/// What the bytes of a file have shown so far.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Known {
+    /// All are ASCII.
+    Nothing,
+    /// It is UTF-8, by its byte order mark or by an earlier row.
+    Utf8,
+    /// It is decoded from another encoding, whose invalid bytes become U+FFFD.
+    Decoded,
+}
+
+impl Known {
+    /// Refuses a row that is not in the file's encoding.
+    pub(crate) fn check(&mut self, row: usize, cells: &[&[u8]]) -> Result<(), Problem> {
+        let is_valid = |cell: &&[u8]| {
+            str::from_utf8(cell).is_ok_and(|text| {
+                *self != Self::Decoded || !text.contains(char::REPLACEMENT_CHARACTER)
+            })
+        };
+        if !cells.iter().all(is_valid) {
+            return Err(self.refusal(row));
+        }
+        if *self == Self::Nothing && !cells.iter().all(|cell| cell.is_ascii()) {
+            *self = Self::Utf8;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn refusal(self, row: usize) -> Problem {
+        let (what, remedy) = match self {
+            Self::Nothing => (
+                "is not in UTF-8",
+                "save the file as CSV UTF-8, or name its encoding: in Western Europe and the Americas, Excel's is \
+                 --encoding windows-1252",
+            ),
+            Self::Utf8 => (
+                "is not in UTF-8, although the file begins so",
+                "type that row again, and save the file as CSV UTF-8",
+            ),
+            Self::Decoded => (
+                "has bytes that are invalid in the file's encoding",
+                "check --encoding, or save the file as CSV UTF-8",
+            ),
+        };
+        Problem::new(format!("row {row} {what}"), remedy)
+    }
 }
 
 #[cfg(test)]
@@ -66,8 +106,8 @@ mod tests {
             (SHIFT_JIS, "shift_jis", "湯のみ"),
         ] {
             let file = saved(encoding, &["Mug", name]);
-            assert_eq!(read(&file, None), Err(not_utf8(3)));
-            assert_eq!(read(&file, Some("utf-8")), Err(not_utf8(3)));
+            assert_eq!(read(&file, None), Err(Known::Nothing.refusal(3)));
+            assert_eq!(read(&file, Some("utf-8")), Err(Known::Nothing.refusal(3)));
             assert_eq!(read(&file, Some(label)).unwrap(), ["Mug", name]);
         }
         assert!("polish".parse::<Encoding>().is_err());
@@ -75,13 +115,41 @@ mod tests {
 
     #[test]
     fn title_and_row_after_the_first_mebibyte_are_refused_too() {
-        assert_eq!(read(b"\nM\xe4rz\nsku,name\n", None), Err(not_utf8(2)));
+        assert_eq!(
+            read(b"\nM\xe4rz\nsku,name\n", None),
+            Err(Known::Nothing.refusal(2))
+        );
         let mut names = vec!["a plain name, to fill the file"; 40_000];
         names.push("Thé");
         assert_eq!(
             read(&saved(WINDOWS_1252, &names), None),
-            Err(not_utf8(40_002))
+            Err(Known::Nothing.refusal(40_002))
         );
+    }
+
+    #[test]
+    fn bytes_that_the_encoding_lacks_are_refused() {
+        let refusal = Err(Known::Decoded.refusal(3));
+        let file = saved(WINDOWS_1252, &["Mug", "Café noir"]);
+        assert_eq!(read(&file, Some("shift_jis")), refusal);
+        let half_a_pair = "\u{feff}sku,name\nA,Mug\nA,"
+            .encode_utf16()
+            .chain([0xd800, 0x41]);
+        let file: Vec<u8> = half_a_pair.flat_map(u16::to_le_bytes).collect();
+        assert_eq!(read(&file, None), refusal);
+        // In UTF-8 that character was already there, and no option would bring the former one back.
+        assert_eq!(
+            read(&saved(UTF_8, &["\u{fffd}"]), None).unwrap(),
+            ["\u{fffd}"]
+        );
+    }
+
+    #[test]
+    fn no_encoding_is_advised_for_a_file_that_begins_in_utf8() {
+        for start in ["sku,name\nA,Thé\n", "\u{feff}sku,name\nA,Mug\n"] {
+            let file = [start.as_bytes(), b"A,Caf\xe9\n"].concat();
+            assert_eq!(read(&file, None), Err(Known::Utf8.refusal(3)));
+        }
     }
 
     #[test]

@@ -7,7 +7,7 @@ use std::{
 
 #[cfg(feature = "workbooks")]
 use crate::workbook::sheet;
-use crate::{Encoding, Problem, ROW_BYTES_MAX, Record, Records, encoding::not_utf8, text};
+use crate::{Encoding, Problem, ROW_BYTES_MAX, Record, Records, text};
 
 const DELIMITERS: [u8; 4] = *b",;\t|";
 
@@ -45,7 +45,7 @@ pub fn open_as<H, R: Read>(
     } else {
         (Source::Text(file), Vec::new(), encoding)
     };
-    let mut file = text::decode(source, encoding)?;
+    let (mut file, known) = text::decode(source, encoding)?;
     let start = text::read_start(&mut file, ROW_BYTES_MAX as u64)?;
     if start.trim_ascii().is_empty() {
         return Err(Problem::new(
@@ -55,6 +55,7 @@ pub fn open_as<H, R: Read>(
     }
     let (header, delimiter) = find(&start, parse, missing)?;
     let mut records = Records::new(Cursor::new(start).chain(BufReader::new(file)), delimiter);
+    records.known = known;
     records.sheet_notes = sheet_notes;
     Ok((header, records))
 }
@@ -96,7 +97,7 @@ fn find<H>(
                 Ok(Some(record)) if record.number <= HEADER_ROW_MAX => record,
                 Err(unreadable) => {
                     // Any other problem may come from a wrong delimiter.
-                    if unreadable == not_utf8(records.number) {
+                    if unreadable == records.known.refusal(records.number) {
                         problem = unreadable;
                     }
                     break;

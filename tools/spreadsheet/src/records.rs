@@ -5,7 +5,7 @@ use std::io::{self, BufRead};
 
 use csv_core::{ReadRecordResult, Reader, ReaderBuilder};
 
-use crate::{Problem, encoding::not_utf8};
+use crate::{Problem, encoding::Known};
 
 /// A longer row is refused.
 pub const ROW_BYTES_MAX: usize = 1 << 20;
@@ -22,6 +22,7 @@ pub struct Records<R> {
     ends: Vec<usize>,
     pub(crate) number: usize,
     last_byte: Option<u8>,
+    pub(crate) known: Known,
     pub(crate) sheet_notes: Vec<String>,
 }
 
@@ -47,6 +48,7 @@ impl<R: BufRead> Records<R> {
             ends: vec![0; COLUMNS_MAX],
             number: 0,
             last_byte: None,
+            known: Known::Nothing,
             sheet_notes: Vec::new(),
         }
     }
@@ -101,9 +103,7 @@ impl<R: BufRead> Records<R> {
                 .unwrap_or_default()
         });
         let cells: Vec<&[u8]> = cells.collect();
-        if cells.iter().any(|cell| str::from_utf8(cell).is_err()) {
-            return Err(not_utf8(self.number));
-        }
+        self.known.check(self.number, &cells)?;
         Ok(Some(Record {
             number: self.number,
             cells,

@@ -5,7 +5,7 @@ use std::io::{self, Cursor, Read};
 use encoding_rs::UTF_8;
 use encoding_rs_io::DecodeReaderBytesBuilder;
 
-use crate::{Encoding, Problem, safe};
+use crate::{Encoding, Problem, encoding::Known, safe};
 
 const TOTAL_WORDS: [&str; 12] = [
     "total",
@@ -23,10 +23,13 @@ const TOTAL_WORDS: [&str; 12] = [
 ];
 
 /// Without its byte order mark, and as UTF-8 if it was UTF-16 or `named`. That mark decides before the name.
-pub(crate) fn decode(mut file: impl Read, named: Option<Encoding>) -> Result<impl Read, Problem> {
+pub(crate) fn decode(
+    mut file: impl Read,
+    named: Option<Encoding>,
+) -> Result<(impl Read, Known), Problem> {
     let start = read_start(&mut file, 4)?;
     let refuse = |what: &str, remedy| Err(Problem::new(format!("it is {what}"), remedy));
-    let encoding = match start.as_slice() {
+    let (encoding, known) = match start.as_slice() {
         b"\xd0\xcf\x11\xe0" => {
             return refuse(
                 "an .xls workbook, or one with a password",
@@ -42,14 +45,19 @@ pub(crate) fn decode(mut file: impl Read, named: Option<Encoding>) -> Result<imp
                 "save it as UTF-8, or add --encoding utf-16le or utf-16be",
             );
         }
-        [0xef, 0xbb, 0xbf, ..] | [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => None,
-        _ => named.map(|it| it.0).filter(|it| *it != UTF_8),
+        [0xef, 0xbb, 0xbf, ..] => (None, Known::Utf8),
+        [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => (None, Known::Decoded),
+        _ => match named {
+            Some(Encoding(named)) if named != UTF_8 => (Some(named), Known::Decoded),
+            _ => (None, Known::Nothing),
+        },
     };
-    Ok(DecodeReaderBytesBuilder::new()
+    let text = DecodeReaderBytesBuilder::new()
         .encoding(encoding)
         .utf8_passthru(true)
         .strip_bom(true)
-        .build(Cursor::new(start).chain(file)))
+        .build(Cursor::new(start).chain(file));
+    Ok((text, known))
 }
 
 pub(crate) fn read_start(file: impl Read, bytes: u64) -> io::Result<Vec<u8>> {
