@@ -3,10 +3,9 @@
 //! This is the RPC of a command, for a handler that has no error type of its own:
 //!
 //! ```rust
-//! use tercet_grpc_status::FieldViolations;
-//! use tercet_participant::protocol::{command_ack, command_key, complete, status};
+//! use tercet_participant::protocol::v1::{CommandAck, CommandContext, Direction};
+//! use tercet_participant::protocol::{FieldViolations, command_ack, command_key, complete, status};
 //! use tercet_participant::{Endpoint, Error, Handler};
-//! use tercet_protocol::v1::{CommandAck, CommandContext, Direction};
 //! use tonic::{Request, Status};
 //!
 //! /// prost generates this from your `.proto` file.
@@ -34,7 +33,6 @@
 
 use prost::Name;
 use serde::Serialize;
-use tercet_grpc_status::FieldViolations;
 use tercet_protocol::{
     ERRORS,
     command::{Context, stale_epoch, step_already_undone},
@@ -45,7 +43,11 @@ use tonic::{Request, Status};
 
 use crate::{Ack, CommandKey, Error};
 
-pub use tercet_protocol::request::{bad_request, complete};
+pub use tercet_grpc_status::FieldViolations;
+pub use tercet_protocol::{
+    request::{bad_request, complete},
+    v1,
+};
 
 /// Returns the key of a command with this `context`. The request must have a deadline, and the context must have this
 /// `direction`. Adds all invalid fields to `violations`.

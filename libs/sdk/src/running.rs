@@ -325,7 +325,6 @@ impl Running {
     /// # Errors
     /// Fails if the database is unavailable, or if the step [does not wait yet](ErrorKind::TooEarly). In both cases,
     /// try again.
-    #[doc(hidden)]
     pub async fn decide(&self, id: &str) -> Result<Option<Decision>> {
         let (host, id) = (self.host.clone(), id.to_owned());
         owned(async move { Decision::begin(&host, &id).await }).await?

@@ -3,8 +3,11 @@
 
 use std::time::Duration;
 
-use tercet_grpc_status::ErrorDomain;
-use tercet_service_kit::{client, server, shutdown};
+use tercet_service_kit::{
+    client,
+    server::{self, ErrorDomain},
+    shutdown,
+};
 use tonic_health::pb::{HealthCheckRequest, health_client::HealthClient};
 
 const DOMAIN: ErrorDomain = ErrorDomain::new("example.com");

@@ -3,8 +3,7 @@
 //! ```no_run
 //! use std::{io::Error, process::ExitCode};
 //!
-//! use tercet_grpc_status::ErrorDomain;
-//! use tercet_service_kit::{program, server::GrpcServer, shutdown::Shutdown, startup::Application};
+//! use tercet_service_kit::{program, server::{ErrorDomain, GrpcServer}, shutdown::Shutdown, startup::Application};
 //!
 //! tercet_service_kit::service_settings! {
 //!     /// Returns what it is sent.

@@ -133,7 +133,7 @@ impl Place {
                 Verdict::Rival(instance.to_owned())
             };
         }
-        // Up to 0.1.10, a member states at most where it has started. Its sessions show where it works now.
+        // A member that states no mark says at most where it has started. Its sessions show where it works now.
         let session = instance.get(..APPLICATION_NAME_BYTES).unwrap_or(instance);
         // The caller's own sessions prove nothing, because another installation may use the same instance id.
         let is_connected = instance != own && self.sessions.iter().any(|it| it == session);

@@ -27,6 +27,7 @@ pub use incoming::http_listener;
 #[cfg(feature = "json")]
 pub use json::JsonApi;
 pub use limits::{Limits, MESSAGE_BYTES_MAX};
+pub use tercet_grpc_status::ErrorDomain;
 
 use tercet_grpc_status::Reason;
 
