@@ -91,8 +91,14 @@ A secret X can come from the file X_FILE. Rotated files are used without a resta
     /// Reads the variables and their files, and returns all problems together.
     pub fn read(variables: &Variables) -> Result<Self, Vec<String>> {
         fn take<T: Default>(read: Result<T, Invalid>, problems: &mut Vec<String>) -> T {
-            read.map_err(|it| problems.push(it.to_string()))
-                .unwrap_or_default()
+            read.unwrap_or_else(|invalid| {
+                // Two parts may read the same variable.
+                let problem = invalid.to_string();
+                if !problems.contains(&problem) {
+                    problems.push(problem);
+                }
+                T::default()
+            })
         }
         let mut problems = Vec::new();
         take(
@@ -118,5 +124,17 @@ A secret X can come from the file X_FILE. Rotated files are used without a resta
         } else {
             Err(problems)
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn variable_that_two_parts_read_is_reported_once() {
+        let variables = Variables::default().with("AUTH_INSECURE", Some("true"));
+        let problems = Security::read(&variables).err().unwrap();
+        assert_eq!(problems.len(), 1, "{problems:?}");
     }
 }
