@@ -88,7 +88,6 @@ impl Stack {
         self.connect_url.clone()
     }
 
-    #[doc(hidden)]
     pub fn connect_pid(&self) -> Option<u32> {
         self.connect.as_ref()?.pid()
     }

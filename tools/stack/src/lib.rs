@@ -22,9 +22,7 @@ mod signals;
 pub use databases::{Database, Databases};
 pub use options::{Broker, StackOptions, Timings};
 pub use part::Part;
-#[doc(hidden)]
 pub use program::Programs;
 pub use program::use_this_program;
 pub use running::{Stack, Stage};
-#[doc(hidden)]
 pub use signals::Paused;

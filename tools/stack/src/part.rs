@@ -53,7 +53,6 @@ impl Part {
     }
 
     /// One process of each participant, then the instances of the order service.
-    #[doc(hidden)]
     pub fn services(order_instances: usize) -> impl Iterator<Item = Self> {
         let participants = Service::participants().map(Self::of);
         participants.chain((0..order_instances).map(Self::Order))

@@ -22,7 +22,6 @@ pub fn use_this_program() {
 
 /// What runs the parts.
 #[derive(Debug)]
-#[doc(hidden)]
 pub enum Programs {
     /// `tercet`, which runs every part.
     Tercet(PathBuf),
@@ -31,7 +30,6 @@ pub enum Programs {
 }
 
 impl Programs {
-    #[doc(hidden)]
     pub fn find() -> anyhow::Result<Self> {
         find().map(Self::Tercet)
     }

@@ -44,7 +44,6 @@ pub struct Stack {
     ports: Ports,
     processes: BTreeMap<Part, Process>,
     pub(crate) supervised_pids: Mutex<BTreeMap<Part, Option<u32>>>,
-    #[doc(hidden)]
     pub connect: Option<LocalConnect>,
     /// Also while the supervisor has borrowed `connect`.
     pub(crate) connect_url: Option<String>,
@@ -64,7 +63,6 @@ impl Stack {
         Self::start_with(Programs::find()?, options, watch).await
     }
 
-    #[doc(hidden)]
     pub async fn start_with(
         programs: Programs,
         options: StackOptions,
@@ -286,13 +284,11 @@ impl Stack {
     }
 
     /// Lends the processes to the supervisor, until [`take_back`](Self::take_back).
-    #[doc(hidden)]
     pub fn lend_processes(&mut self) -> BTreeMap<Part, Process> {
         std::mem::take(&mut self.processes)
     }
 
     /// Ends the loan.
-    #[doc(hidden)]
     pub fn take_back(&mut self, processes: BTreeMap<Part, Process>) {
         self.processes = processes;
     }

@@ -10,12 +10,10 @@ use super::{Part, Stack};
 
 /// A stopped process. The drop lets it continue.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct Paused<'a>(&'a Stack, Part);
 
 impl Stack {
     /// The supervisor calls it when a process has exited or started, so that no other process gets a signal.
-    #[doc(hidden)]
     pub fn set_supervised_pid(&self, part: Part, pid: Option<u32>) {
         if let Ok(mut pids) = self.supervised_pids.lock() {
             pids.insert(part, pid);
@@ -23,12 +21,10 @@ impl Stack {
     }
 
     /// The supervisor restarts it.
-    #[doc(hidden)]
     pub fn kill_supervised(&self, part: Part) -> anyhow::Result<()> {
         self.signal(part, Signal::SIGKILL)
     }
 
-    #[doc(hidden)]
     pub fn pause_supervised(&self, part: Part) -> anyhow::Result<Paused<'_>> {
         self.signal(part, Signal::SIGSTOP)?;
         Ok(Paused(self, part))
