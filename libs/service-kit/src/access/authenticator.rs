@@ -57,6 +57,7 @@ impl Authenticator {
         Ok(caller)
     }
 
+    #[cfg(feature = "json")]
     pub(crate) fn accepts_tokens(&self) -> bool {
         self.tokens.is_some()
     }
