@@ -288,3 +288,27 @@ fn recovery_asks_about_a_shipped_order_and_repeats_a_pending_return() {
         fixture.close().await;
     });
 }
+
+#[test]
+fn typed_amount_is_refunded_as_meant_or_not_at_all() {
+    fixture::run(async {
+        let fixture = Fixture::start("typed_amounts", |options| options).await;
+        let order = buy(&fixture, "E2E-TYPED", VISA).await;
+        let (id, payment) = (&order.order_id, &order.payment_id);
+        let exit = async |line: String| fixture.tercet(&line, &[("USER", "ann")]).await.0;
+        let refund = |amount| format!("payment refund {payment} {amount} --reason scratched");
+        let take_back = |amount| format!("order return {id} E2E-TYPED=1 --amount {amount}");
+        let reaches = async |expected| {
+            let is_there = async || (back(&fixture, &order).await == expected).then_some(());
+            eventually("the processor has refunded it", SOON, is_there).await;
+        };
+
+        assert_eq!(exit(refund("1.200")).await, 2);
+        assert_eq!(exit(take_back("1.200")).await, 2);
+        assert_eq!(exit(take_back("0,25")).await, 0);
+        reaches((25, 1)).await;
+        assert_eq!(exit(refund("0,50")).await, 0);
+        reaches((75, 1)).await;
+        fixture.close().await;
+    });
+}

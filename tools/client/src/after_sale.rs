@@ -4,11 +4,10 @@ use std::time::Duration;
 
 use clap::Args;
 use tercet_contracts::order::v1::{self as pb, shipment::State};
-use tercet_money::{Currency, Money};
 use tokio::time::{Instant, sleep};
 
 use crate::{
-    call,
+    amount, call,
     failure::{Exit, Failure},
     references,
     remote::Remote,
@@ -145,11 +144,7 @@ impl ReturnAmount {
             return Ok(None);
         };
         let order = OrderView::fetch(remote, order_id.to_owned()).await?;
-        let currency = Currency::parse(&order.currency)
-            .map_err(|error| Failure::usage(format!("--amount: {error}")))?;
-        let amount = Money::parse(text, currency)
-            .map_err(|error| Failure::usage(format!("--amount: {error}")))?;
-        Ok(Some(amount.minor))
+        Ok(Some(amount::parse(text, &order.currency)?.minor))
     }
 }
 
@@ -176,13 +171,11 @@ impl LinkOptions {
         order_id: &str,
     ) -> Result<pb::LinkReturnRequest, Failure> {
         let order = OrderView::fetch(remote, order_id.to_owned()).await?;
-        let currency =
-            Currency::parse(&order.currency).map_err(|error| Failure::usage(error.to_string()))?;
         let mut replacements = Vec::new();
         for word in &self.replacements {
-            let (id, amount) = word.split_once('=').unzip();
-            let amount = amount.map(|text| Money::parse(text, currency)).transpose();
-            let amount = amount.map_err(|error| Failure::usage(format!("{word}: {error}")))?;
+            let (id, typed) = word.split_once('=').unzip();
+            let amount = typed.map(|text| amount::parse(text, &order.currency));
+            let amount = amount.transpose()?;
             replacements.push(pb::PaidReplacement {
                 order_id: references::replacement_id(remote, order_id, id.unwrap_or(word)).await?,
                 amount_minor: amount.map(|it| it.minor),

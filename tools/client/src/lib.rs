@@ -6,6 +6,7 @@
 
 pub mod admin;
 pub mod after_sale;
+pub mod amount;
 pub mod checkup;
 pub mod endpoints;
 pub mod failure;

@@ -1,21 +1,18 @@
 //! Refund a part of a payment, record a repayment, or reopen a payment that was closed without money.
 
 use tercet_client::{
-    call,
+    amount, call,
     failure::Failure,
     view::{PaymentView, money},
 };
 use tercet_contracts::payment::v1::{self as pb, payment::State};
-use tercet_money::{Currency, Money};
 
 use super::{Form, Plan};
 use crate::{command::Command, pages::payments};
 
 pub(super) async fn refund<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     let payment = payments::fetch(form.visit, form.id).await?.payment;
-    let currency =
-        Currency::parse(&payment.currency).map_err(|it| Failure::usage(it.to_string()))?;
-    let amount = Money::parse(form.value, currency).map_err(|it| Failure::usage(it.to_string()))?;
+    let amount = amount::parse(form.value, &payment.currency)?;
     let request = pb::RefundPartRequest {
         refund_id: form.request_id.clone(),
         payment_id: payment.payment_id.clone(),

@@ -1,11 +1,6 @@
 //! Create a product, change its name or price, retire it, and bring it back.
 
-use tercet_client::{
-    call,
-    failure::Failure,
-    products::{self, parse_price},
-    view::money,
-};
+use tercet_client::{amount, call, failure::Failure, products, view::money};
 use tercet_contracts::catalogue::v1 as pb;
 
 use super::{Form, Plan};
@@ -13,7 +8,7 @@ use crate::{command::Command, pages::optional, visit::encode};
 
 pub(super) async fn create<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     let (remote, name) = (&form.visit.remotes.order, form.visit.get("name").trim());
-    let price = parse_price(form.value, form.visit.get("currency"))?;
+    let price = amount::parse(form.value, form.visit.get("currency"))?;
     let exists = optional(products::get(remote, form.id).await)?.is_some();
     let message = pb::CreateProductRequest {
         product: Some(pb::Product {
@@ -69,7 +64,7 @@ pub(super) async fn reprice<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure>
     let product = products::get(&form.visit.remotes.order, form.id).await?;
     let (before, price) = (
         price_of(&product),
-        parse_price(form.value, &product.currency)?,
+        amount::parse(form.value, &product.currency)?,
     );
     let change = pb::UpdateProductRequest {
         unit_price_minor: Some(price.minor),

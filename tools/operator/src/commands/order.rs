@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 use tercet_client::{
     admin::{AcceptRestored, OrderFilter},
     after_sale::parse_units,
-    call,
+    amount, call,
     failure::{Exit, Failure},
     references,
     remote::{Remote, with_operator},
@@ -15,7 +15,6 @@ use tercet_client::{
     view::{CancelView, OrderView, money},
 };
 use tercet_contracts::order::v1::{self as pb, OrderLine, PlaceOrderRequest, Units, order::State};
-use tercet_money::{Currency, Money};
 use tokio::time::{Instant, sleep};
 use tokio_stream::StreamExt as _;
 
@@ -176,7 +175,9 @@ impl Place {
             quantity: line.quantity,
             ..Default::default()
         });
-        let expected = self.expect_total.map(|it| parse_total(&it, &self.currency));
+        let expected = self
+            .expect_total
+            .map(|typed| amount::parse(&typed, &self.currency).map(|total| total.minor));
         let message = PlaceOrderRequest {
             customer_id: self.customer,
             currency: self.currency,
@@ -213,14 +214,6 @@ impl Place {
         screen.suggest(&format!("tercet order watch {}", order.order_id));
         Ok(())
     }
-}
-
-fn parse_total(text: &str, currency: &str) -> Result<i64, Failure> {
-    let currency =
-        Currency::parse(currency).map_err(|it| Failure::usage(format!("--currency: {it}")))?;
-    let total = Money::parse(text, currency)
-        .map_err(|it| Failure::usage(format!("--expect-total: {it}")))?;
-    Ok(total.minor)
 }
 
 impl Cancel {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use tercet_client::{
     admin::{AcceptRestored, DisputeFilter, PaymentFilter},
-    call,
+    amount, call,
     failure::{Exit, Failure},
     ids,
     remote::Remote,
@@ -17,7 +17,7 @@ use tercet_client::{
     },
 };
 use tercet_contracts::payment::v1::{self as pb, refund::State as RefundState};
-use tercet_money::{Currency, Money};
+use tercet_money::Money;
 use tokio::time::Instant;
 use uuid::Uuid;
 
@@ -237,10 +237,7 @@ async fn get(remote: &Remote, payment_id: Uuid) -> Result<PaymentDetails, Failur
 
 /// In the payment's currency.
 async fn parse_amount(remote: &Remote, payment_id: Uuid, text: &str) -> Result<Money, Failure> {
-    let currency = Currency::parse(&get(remote, payment_id).await?.payment.currency);
-    let currency =
-        currency.map_err(|_| Failure::new(Exit::Failed, "the payment has no currency"))?;
-    Money::parse(text, currency).map_err(|error| Failure::usage(error.to_string()))
+    amount::parse(text, &get(remote, payment_id).await?.payment.currency)
 }
 
 async fn show(remote: &Remote, screen: &Screen, payment_id: Uuid) -> Result<(), Failure> {

@@ -2,9 +2,9 @@
 
 use clap::{ArgGroup, Args, Subcommand};
 use tercet_client::{
-    call,
+    amount, call,
     failure::Failure,
-    products::{self, parse_price},
+    products,
     remote::{Remote, required},
     screen::Screen,
     settings::Global,
@@ -173,7 +173,8 @@ impl One {
 
 impl Create {
     fn into_request(self) -> Result<pb::CreateProductRequest, Failure> {
-        let (Target { sku, by }, price) = (self.target, parse_price(&self.price, &self.currency)?);
+        let (Target { sku, by }, price) =
+            (self.target, amount::parse(&self.price, &self.currency)?);
         Ok(pb::CreateProductRequest {
             product: Some(pb::Product {
                 sku,
@@ -193,8 +194,8 @@ impl Update {
         let Target { sku, by } = self.target;
         let price = match (self.price, self.currency) {
             (None, _) => None,
-            (Some(price), Some(currency)) => Some(parse_price(&price, &currency)?),
-            (Some(price), None) => Some(parse_price(
+            (Some(price), Some(currency)) => Some(amount::parse(&price, &currency)?),
+            (Some(price), None) => Some(amount::parse(
                 &price,
                 &products::get(remote, &sku).await?.currency,
             )?),
