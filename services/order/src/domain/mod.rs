@@ -23,5 +23,6 @@ pub(crate) use tercet_order_model::domain::{
     AfterSale, CancelReason, Change, Currency, CustomerId, EventId, LINES_MAX, Link, MissingLine,
     Money, OrderId, OrderState, PaymentId, PaymentMethod, Product, QUANTITY_MAX, Refunds, Remark,
     Replacement, ReservationId, Return, SagaId, Shipment, ShipmentState, Sku, Units,
+    is_same_tracking_number,
 };
 pub(crate) use violation::Violation;

@@ -11,6 +11,7 @@ use tercet_client::{
     view::{OrderView, money, state},
 };
 use tercet_contracts::order::v1 as pb;
+use tercet_order_model::domain::is_same_tracking_number;
 use tonic::Request;
 
 use super::{Form, Plan};
@@ -91,7 +92,7 @@ pub(super) async fn ship<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     let is_known = order
         .shipments
         .iter()
-        .any(|it| it.tracking_number == message.tracking_number);
+        .any(|parcel| is_same_tracking_number(&parcel.tracking_number, &message.tracking_number));
     let (effect, content) = if message.extra || !message.replaces_tracking_number.is_empty() {
         (
             "Records a further parcel, which takes none of the units that are left.",

@@ -58,6 +58,15 @@ impl Shipment {
     }
 }
 
+/// Labels print a tracking number in groups, and people type it in any case: `1Z 000 AB1` is `1z000ab1`.
+pub fn is_same_tracking_number(one: &str, other: &str) -> bool {
+    let key = |number: &str| {
+        let is_separator = |character: char| character.is_whitespace() || character == '-';
+        number.replace(is_separator, "").to_lowercase()
+    };
+    one == other || (key(one) == key(other) && !key(one).is_empty())
+}
+
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum ShipmentState {
@@ -287,7 +296,9 @@ impl AfterSale {
     fn is_superseded(&self, parcel: &Shipment) -> bool {
         let mut others = self.shipments.iter();
         !parcel.tracking_number.is_empty()
-            && others.any(|other| other.replaces_tracking_number == parcel.tracking_number)
+            && others.any(|other| {
+                is_same_tracking_number(&other.replaces_tracking_number, &parcel.tracking_number)
+            })
     }
 
     pub fn refunded_minor(&self) -> i64 {

@@ -8,7 +8,9 @@ mod order;
 mod product;
 mod text;
 
-pub use after_sale::{AfterSale, Change, Return, Shipment, ShipmentState, Units};
+pub use after_sale::{
+    AfterSale, Change, Return, Shipment, ShipmentState, Units, is_same_tracking_number,
+};
 pub use balance::Refunds;
 pub use exchange::{FailedExchange, Link, Replacement};
 pub use ids::{EventId, OrderId, PaymentId, ReservationId, SagaId};

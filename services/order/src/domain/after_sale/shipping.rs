@@ -1,7 +1,7 @@
 //! The warehouse's calls. A repeated or late one has no changes.
 
 use super::{ENTRIES_MAX, Refusal, check_within};
-use crate::domain::{Change, Order, Shipment, ShipmentState, Units};
+use crate::domain::{Change, Order, Shipment, ShipmentState, Units, is_same_tracking_number};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Report {
@@ -29,7 +29,9 @@ impl Report {
         let known = &parcel.replaces_tracking_number;
         if self.is_extra {
             !parcel.lines.is_empty()
-                || !(replaces.is_empty() || known.is_empty() || replaces == known)
+                || !(replaces.is_empty()
+                    || known.is_empty()
+                    || is_same_tracking_number(replaces, known))
         } else {
             parcel.is_described() && !self.lines.is_empty() && self.lines != parcel.lines
         }
@@ -96,8 +98,8 @@ impl Order {
             if report.is_extra {
                 parcel.is_extra = true;
                 if parcel.replaces_tracking_number.is_empty() {
-                    let replaces = &report.replaces_tracking_number;
-                    parcel.replaces_tracking_number.clone_from(replaces);
+                    let replaces = self.known_spelling(&report.replaces_tracking_number);
+                    replaces.clone_into(&mut parcel.replaces_tracking_number);
                 }
             } else if !parcel.is_described() && !report.is_from_carrier() {
                 parcel.lines = self.contents(&parcel, &report.lines)?;
@@ -113,10 +115,20 @@ impl Order {
         Ok(changes)
     }
 
+    /// A stored order may have two parcels whose numbers differ only in spelling. Each keeps its own.
+    fn known_spelling<'a>(&'a self, typed: &'a str) -> &'a str {
+        let parcels = self.after_sale.shipments.iter();
+        parcels
+            .map(|parcel| parcel.tracking_number.as_str())
+            .filter(|known| is_same_tracking_number(known, typed))
+            .min_by_key(|known| *known != typed)
+            .unwrap_or(typed)
+    }
+
     /// The known parcels that the report is about.
     fn parcels_of(&self, report: &Report) -> Vec<Shipment> {
         let is_about_all = report.state != ShipmentState::InTransit || self.open().is_empty();
-        let is_meant = |parcel: &&Shipment| match report.tracking_number.as_str() {
+        let is_meant = |parcel: &&Shipment| match self.known_spelling(&report.tracking_number) {
             "" if report.lines.is_empty() => is_about_all && parcel.is_described(),
             "" => parcel.tracking_number.is_empty() && parcel.lines == report.lines,
             number => parcel.tracking_number == number,

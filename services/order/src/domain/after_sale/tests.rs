@@ -521,6 +521,36 @@ fn extra_parcel_takes_no_units_and_a_replaced_one_no_longer_counts() {
 }
 
 #[test]
+fn tracking_number_names_its_parcel_in_any_spelling() {
+    let mut sale = three_mugs();
+    for typed in ["1Z 000 AB1", "1z000ab1", "1Z-000-AB1", "1Z\u{a0}000AB1"] {
+        sale.ships(typed, units("MUG", 1), InTransit).unwrap();
+        assert_eq!(sale.open(), units("MUG", 2), "{typed}");
+    }
+    sale.ships("1Z 000 AB2", Units::new(), InTransit).unwrap();
+    sale.ships("1z000ab1", Units::new(), Undeliverable).unwrap();
+    assert_eq!(sale.phrase(), "a parcel is undeliverable");
+    sale.hears(&extra("again", "1z000ab1")).unwrap();
+    assert_eq!(sale.report(&extra("AGAIN", "1Z000AB1")), Ok(Vec::new()));
+    assert_eq!(sale.phrase(), "shipped");
+    let parcels = sale.after_sale.shipments.iter();
+    let numbers: Vec<_> = parcels.map(|parcel| &parcel.tracking_number).collect();
+    assert_eq!(numbers, ["1Z 000 AB1", "1Z 000 AB2", "again"]);
+}
+
+#[test]
+fn stored_parcels_that_differ_only_in_spelling_stay_two() {
+    let mut sale = three_mugs();
+    sale.ships("AB 1", units("MUG", 1), InTransit).unwrap();
+    sale.ships("other", units("MUG", 2), InTransit).unwrap();
+    sale.after_sale.shipments[1].tracking_number = "ab1".into();
+    sale.ships("ab1", Units::new(), Delivered).unwrap();
+    let parcels = sale.after_sale.shipments.iter();
+    let states: Vec<_> = parcels.map(|parcel| parcel.state).collect();
+    assert_eq!(states, [InTransit, Delivered]);
+}
+
+#[test]
 fn return_refunds_a_stated_amount_from_0_to_its_share() {
     let sale = sale("KWD", &[("MUG", 3, 1_000)], &[]);
     let request = |amount_minor| ReturnRequest {

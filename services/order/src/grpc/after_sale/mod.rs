@@ -16,7 +16,7 @@ use crate::{
     app::ListWaiting,
     domain::{
         LINES_MAX, Link, LinkRequest, Order, OrderId, OrderState, QUANTITY_MAX, Report, Return,
-        ReturnRequest, SagaId, Shipment, ShipmentState, Sku, Units,
+        ReturnRequest, SagaId, Shipment, ShipmentState, Sku, Units, is_same_tracking_number,
     },
     store::orders::Waiting,
 };
@@ -89,7 +89,7 @@ pub(super) fn report(
         );
         if tracking_number.is_empty() {
             violations.add("tracking_number", "must not be empty for an extra parcel");
-        } else if tracking_number == replaces_tracking_number {
+        } else if is_same_tracking_number(&tracking_number, &replaces_tracking_number) {
             violations.add("replaces_tracking_number", "must be that of another parcel");
         }
     }
