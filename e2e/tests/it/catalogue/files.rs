@@ -240,10 +240,9 @@ fn edited_export_brings_no_sold_stock_back() {
             &output,
             "A stays on sale, although the new TIN-1 has its name",
         );
-        assert_has(
-            &output,
-            "B stays on sale, although the file has it as not published",
-        );
+        assert_has(&succeeds(&fixture, "product get B").await, "RETIRED");
+        let (exit, output) = import("sku,name,price,currency,active\nB,Cup,5,EUR,0\n").await;
+        assert!(exit == 0 && output.contains("1 unchanged"), "{output}");
         assert_eq!(
             run(&fixture, &format!("product export {path}.xlsx"))
                 .await

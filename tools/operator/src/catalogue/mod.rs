@@ -6,7 +6,7 @@ pub(crate) mod import;
 pub(crate) mod summary;
 
 use std::{
-    collections::{HashMap, HashSet},
+    collections::{BTreeMap, HashMap},
     time::Duration,
 };
 
@@ -48,7 +48,7 @@ pub(crate) async fn nearest_sku(
 pub(crate) async fn overlooked_products(
     order_service: &Remote,
     new_products: &[(String, String)],
-    unpublished: &HashSet<String>,
+    retiring: &BTreeMap<String, usize>,
 ) -> Result<Vec<String>, Failure> {
     let by_sku: HashMap<_, _> = new_products
         .iter()
@@ -56,7 +56,7 @@ pub(crate) async fn overlooked_products(
         .collect();
     let by_name: HashMap<_, _> = new_products.iter().map(|(sku, name)| (name, sku)).collect();
     let mut warnings = Vec::new();
-    if new_products.is_empty() && unpublished.is_empty() {
+    if new_products.is_empty() {
         return Ok(warnings);
     }
     for_each_page(order_service, async |products| {
@@ -65,13 +65,9 @@ pub(crate) async fn overlooked_products(
             if let Some(new) = by_sku.get(&normalized(sku)).filter(|it| **it != sku) {
                 return Some(format!("the new SKU {new} differs from the existing {sku} only in case or leading zeros"));
             }
-            let why = match by_name.get(&product.name) {
-                _ if product.retired() => return None,
-                _ if unpublished.contains(sku) => "the file has it as not published".to_owned(),
-                Some(new) if *new != sku => format!("the new {new} has its name, and may be the same product"),
-                _ => return None,
-            };
-            Some(format!("{sku} stays on sale, although {why}: tercet product retire {sku}"))
+            let new = by_name.get(&product.name).filter(|new| **new != sku)?;
+            let stays = !product.retired() && !retiring.contains_key(sku);
+            stays.then(|| format!("{sku} stays on sale, although the new {new} has its name, and may be the same product: tercet product retire {sku}"))
         }));
         Ok(())
     })
@@ -79,13 +75,20 @@ pub(crate) async fn overlooked_products(
     Ok(warnings)
 }
 
-/// By SKU.
-pub(crate) async fn all_products(
+/// The present products that the file changes only in part, by SKU.
+pub(crate) async fn products_for(
     order_service: &Remote,
+    file: &file::ProductFile,
 ) -> Result<HashMap<String, pb::Product>, Failure> {
     let mut all = HashMap::new();
+    if !file.is_partial && file.unpublished.is_empty() {
+        return Ok(all);
+    }
     for_each_page(order_service, async |products| {
-        all.extend(products.into_iter().map(|it| (it.sku.clone(), it)));
+        let needed = products
+            .into_iter()
+            .filter(|product| file.needs(&product.sku));
+        all.extend(needed.map(|product| (product.sku.clone(), product)));
         Ok(())
     })
     .await?;

@@ -1,7 +1,6 @@
 //! `tercet product import` and `export`.
 
 use std::{
-    collections::HashMap,
     fs::{File, Permissions},
     io::{self, Read, Write},
     os::unix::fs::PermissionsExt as _,
@@ -22,10 +21,9 @@ use tercet_client::{
 
 use super::pages::Limit;
 use crate::catalogue::{
-    all_products,
     export::export,
     file::{Format, Options, ProductFile, Remarks},
-    import, overlooked_products,
+    import, overlooked_products, products_for,
     summary::Summary,
 };
 
@@ -141,9 +139,7 @@ impl Import {
             let what = "the import was not confirmed, and nothing was changed";
             return Err(Failure::usage(what).advise("add --yes to import without a question"));
         }
-        if file.is_partial {
-            file.refresh(all_products(&import.order_service).await?);
-        }
+        file.refresh(products_for(&import.order_service, &file).await?);
         let progress = screen.progress_of("importing", file.count);
         let done = import
             .apply(&file, &preview, &progress)
@@ -174,12 +170,7 @@ impl Import {
             }
         });
         let mut file = file.map_err(|error| Failure::unreadable(&name, error))?;
-        let products = if file.is_partial {
-            all_products(order_service).await?
-        } else {
-            HashMap::new()
-        };
-        file.check(products)?;
+        file.check(products_for(order_service, &file).await?)?;
         // Also before a refusal, which they may explain.
         for note in &file.notes {
             screen.message(

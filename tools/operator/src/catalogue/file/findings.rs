@@ -47,7 +47,9 @@ impl Remark {
             Self::Image => "not a product, a further image",
             Self::Parent => "not a product, the parent of other rows",
             Self::OtherType => "not imported, an external product or one of another type",
-            Self::NotPublished => "not imported, a draft, private or archived, or its parent is",
+            Self::NotPublished => {
+                "not published, or its parent is not: it retires an existing product, and creates none"
+            }
             Self::NoPrice => "not imported, without a price",
             Self::OtherLocation => "not imported, at another location",
             Self::UnknownSku => {

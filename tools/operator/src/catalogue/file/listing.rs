@@ -64,6 +64,22 @@ pub(crate) struct Item {
     pub(super) is_rounded: bool,
 }
 
+impl Item {
+    /// An unpublished row changes nothing else, because a draft's price and stock may be unfinished.
+    pub(super) fn retiring(present: &Product, row: usize) -> Self {
+        Self {
+            row,
+            product: Product {
+                retired: Some(true),
+                ..present.clone()
+            },
+            on_hand: None,
+            exported: None,
+            is_rounded: false,
+        }
+    }
+}
+
 #[derive(Debug, Clone)]
 pub(super) struct Parser {
     pub header: Header,

@@ -18,7 +18,7 @@ mod tests;
 mod woocommerce;
 
 use std::{
-    collections::{BTreeSet, HashMap, HashSet},
+    collections::{BTreeMap, BTreeSet, HashMap},
     io::Read,
 };
 
@@ -79,16 +79,18 @@ pub(crate) struct ProductFile {
     pub(crate) notes: Vec<String>,
     /// If there are any, the file must not be imported.
     pub(crate) problems: Problems,
-    /// The SKUs that the shop does not sell.
-    pub(crate) unpublished: HashSet<String>,
+    /// The SKUs that the shop does not sell, with their rows. After the check, those of the products to retire.
+    pub(crate) unpublished: BTreeMap<String, usize>,
     /// Whether a row lacks the name or the price, so that it can only change a product.
     pub(crate) is_partial: bool,
     parser: Parser,
     listings: Sorter<Listing>,
-    /// What partial rows leave as it is, by SKU.
+    /// What partial and unpublished rows leave as it is, by SKU.
     products: HashMap<String, Product>,
     /// The first ones.
     locations: BTreeSet<String>,
+    /// Of the plain list's product whose variants are being read.
+    is_hidden: bool,
     /// Of the Shopify product whose variants are being read.
     parent: shopify::Parent,
     parents: woocommerce::Parents,
@@ -115,7 +117,7 @@ impl ProductFile {
             remarks: Remarks::default(),
             notes: Vec::new(),
             problems: Problems::default(),
-            unpublished: HashSet::new(),
+            unpublished: BTreeMap::new(),
             is_partial: false,
             parser: Parser {
                 header,
@@ -125,6 +127,7 @@ impl ProductFile {
             listings: Sorter::new(),
             products: HashMap::new(),
             locations: BTreeSet::new(),
+            is_hidden: false,
             parent: shopify::Parent::default(),
             parents: woocommerce::Parents::default(),
         };
@@ -166,7 +169,12 @@ impl ProductFile {
         &self.parser.header.suggestion
     }
 
-    /// Parses the values. A partial file needs the present `products`.
+    /// Whether [`Self::check`] needs the present product with this SKU.
+    pub(crate) fn needs(&self, sku: &str) -> bool {
+        self.is_partial || self.unpublished.contains_key(sku)
+    }
+
+    /// Parses the values, with the present `products` that it [needs](Self::needs).
     pub(crate) fn check(&mut self, products: HashMap<String, Product>) -> anyhow::Result<()> {
         self.products = products;
         let is_counting = !self.parser.options.no_stock
@@ -174,6 +182,8 @@ impl ProductFile {
         let mut first: Option<Listing> = None;
         for listing in self.listings.sorted() {
             let mut listing = listing?;
+            // An archived product may have passed its SKU on to its successor.
+            self.unpublished.remove(&listing.sku);
             match self.parser.parse(&listing, &self.products) {
                 Ok(Some(item)) => {
                     self.count += 1;
@@ -200,6 +210,9 @@ impl ProductFile {
                 _ => first = Some(listing),
             }
         }
+        self.unpublished
+            .retain(|sku, _| self.products.contains_key(sku));
+        self.count += self.unpublished.len();
         Ok(())
     }
 
@@ -209,17 +222,19 @@ impl ProductFile {
         self.products.extend(products);
     }
 
-    /// By SKU.
+    /// The published ones by SKU, then those to retire.
     pub(crate) fn items(&self) -> impl Iterator<Item = anyhow::Result<Item>> {
         let mut parser = self.parser.clone();
         let parse = move |listing: anyhow::Result<Listing>| {
             let item = parser.parse(&listing?, &self.products);
             item.map_err(|problems| anyhow::anyhow!("a row is invalid: {problems:?}"))
         };
-        self.listings
-            .sorted()
-            .map(parse)
+        let retired =
+            |(sku, row): (&String, &usize)| Some(Ok(Item::retiring(self.products.get(sku)?, *row)));
+        let published = self.listings.sorted().map(parse);
+        published
             .filter_map(Result::transpose)
+            .chain(self.unpublished.iter().filter_map(retired))
     }
 
     /// None if the record is not a product.
@@ -246,7 +261,7 @@ impl ProductFile {
         }
         row.check_values(self.parser.options.no_stock)?;
         let listing = match self.parser.header.format {
-            Format::Plain => Some(plain::listing(&row)),
+            Format::Plain => Some(plain::listing(&row, &mut self.is_hidden)),
             Format::Shopify => self.parent.listing(&row, &mut self.remarks)?,
             Format::ShopifyInventory => shopify::inventory(&row, &mut self.remarks)?,
             Format::WooCommerce => self.parents.listing(&row, &mut self.remarks)?,
@@ -261,7 +276,9 @@ impl ProductFile {
         }
         if !listing.is_for_sale {
             self.remarks.add(listing.row, Remark::NotPublished);
-            self.unpublished.insert(listing.sku);
+            // An earlier import has taken the derived one if the row had no SKU then, or shared it.
+            let skus = [listing.sku, listing.derived_sku];
+            self.unpublished.extend(skus.map(|sku| (sku, listing.row)));
         } else if !chosen.is_empty()
             && !chosen
                 .iter()

@@ -3,14 +3,30 @@
 use super::{columns::Column, findings::Remark, listing::Listing, row::Row};
 
 /// How shops say that a product is not on sale. 2 is Magento's.
-const NOT_PUBLISHED: [&str; 11] = [
-    "0", "2", "n", "no", "false", "draft", "archived", "disabled", "inactive", "hidden", "private",
+const NOT_PUBLISHED: &[&str] = &[
+    "-1",
+    "0",
+    "2",
+    "n",
+    "no",
+    "false",
+    "draft",
+    "archived",
+    "disabled",
+    "inactive",
+    "hidden",
+    "private",
+    "unpublished",
 ];
 
-pub(super) fn listing(row: &Row<'_>) -> Listing {
+/// Some shops give a product's status only in its first row. `is_hidden` carries it to the further variants.
+pub(super) fn listing(row: &Row<'_>, is_hidden: &mut bool) -> Listing {
     let mut listing = cells(row);
-    listing.is_for_sale =
-        !NOT_PUBLISHED.contains(&row.value(Column::Published).to_lowercase().as_str());
+    let status = row.value(Column::Published).to_lowercase();
+    if !status.is_empty() || !row.continues_product() {
+        *is_hidden = NOT_PUBLISHED.contains(&status.as_str());
+    }
+    listing.is_for_sale = !*is_hidden;
     if row
         .value(Column::SalePrice)
         .contains(|it| matches!(it, '1'..='9'))

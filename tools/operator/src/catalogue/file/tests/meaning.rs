@@ -29,11 +29,64 @@ fn variations_follow_their_parent_wherever_it_stands() {
 ",
     );
     assert_eq!(items(&file), ["C|Of sold|500 EUR|-", "D|Orphan|500 EUR|-"]);
-    assert_eq!(
-        file.unpublished,
-        ["A", "B", "WC-5"].map(String::from).into()
-    );
+    assert_eq!(remarks(&file)["not_published"].as_array().unwrap().len(), 3);
     assert_eq!(remarks(&file)["no_parent"], json!([9]));
+}
+
+fn retired(file: &ProductFile) -> Vec<String> {
+    let products = file.items().map(|item| item.unwrap().product);
+    let retired = products.filter(Product::retired);
+    retired.map(|product| product.sku).collect()
+}
+
+#[test]
+fn unpublished_row_retires_its_product_and_changes_nothing_else() {
+    let plain = "sku,name,price,stock,status\nHOOK-1,New name,9,7,Unpublished\nNEW,New,1,1,draft\nA,Pot,1,1,\n";
+    let shopify = "Handle,Title,Variant SKU,Variant Price,Status\nhook,Hook,HOOK-1,0,archived\npot,Pot,A,1,active\n";
+    let derived = "Handle,Title,Variant SKU,Variant Price,Status\nhook-1,Hook,H,2,draft\npot,Pot,A,1,active\n";
+    let woocommerce = "ID,Type,SKU,Name,Published,Regular price,Parent\n1,variation,HOOK-1,Hook,1,5,id:2\n\
+                       2,variable,,Hooks,0,,\n3,simple,A,Pot,1,1,\n";
+    for text in [plain, shopify, derived, woocommerce] {
+        let file = read(text);
+        assert_eq!(retired(&file), ["HOOK-1"], "{text}");
+        assert_eq!(items(&file)[1..], ["HOOK-1|Hook|400 EUR|-"], "{text}");
+        assert_eq!(file.count, 2, "{text}");
+    }
+}
+
+#[test]
+fn sku_that_a_published_row_has_too_is_not_retired() {
+    let file = read(
+        "Handle,Title,Variant SKU,Variant Price,Status\nold,Old,HOOK-1,4,archived\nnew,New,HOOK-1,5,active\n",
+    );
+    assert_eq!(items(&file), ["HOOK-1|New|500 EUR|-"]);
+}
+
+#[test]
+fn further_variants_of_a_hidden_product_are_hidden() {
+    let file = "Id,Title,SKU,Size,Price,Visible
+p1,Old cap,CAP-S,S,9,No
+,,CAP-L,L,9,
+p2,Apron,APRON-S,S,25,
+,,APRON-L,L,27,
+p3,Bag,BAG-S,S,5,No
+,,BAG-L,L,5,Yes
+";
+    for names in [
+        &["--column=name=Size"][..],
+        &["--column=name=Title", "--column=name=Size"],
+    ] {
+        let file = read_with(file, &[names, &["--currency=EUR"]].concat()).unwrap();
+        let skus: Vec<_> = file.items().map(|item| item.unwrap().product.sku).collect();
+        assert_eq!(skus, ["APRON-L", "APRON-S", "BAG-L"], "{names:?}");
+    }
+    let without_ids = "SKU,Title,Size,Price,Visible\nCAP-S,Old cap,S,9,No\nCAP-L,,L,9,\n";
+    let options = [
+        "--currency=EUR",
+        "--column=name=Title",
+        "--column=name=Size",
+    ];
+    assert_eq!(imported(without_ids, &options), [""; 0]);
 }
 
 #[test]
