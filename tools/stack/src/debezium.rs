@@ -88,6 +88,7 @@ impl Stack {
         self.connect_url.clone()
     }
 
+    /// The process id of Kafka Connect, if the stack runs it.
     pub fn connect_pid(&self) -> Option<u32> {
         self.connect.as_ref()?.pid()
     }

@@ -30,6 +30,7 @@ pub enum Programs {
 }
 
 impl Programs {
+    /// The `tercet` program of this build.
     pub fn find() -> anyhow::Result<Self> {
         find().map(Self::Tercet)
     }

@@ -44,6 +44,7 @@ pub struct Stack {
     ports: Ports,
     processes: BTreeMap<Part, Process>,
     pub(crate) supervised_pids: Mutex<BTreeMap<Part, Option<u32>>>,
+    /// Kafka Connect, if Debezium publishes the events.
     pub connect: Option<LocalConnect>,
     /// Also while the supervisor has borrowed `connect`.
     pub(crate) connect_url: Option<String>,
@@ -63,6 +64,7 @@ impl Stack {
         Self::start_with(Programs::find()?, options, watch).await
     }
 
+    /// As [`start_watched`](Self::start_watched), with these programs.
     pub async fn start_with(
         programs: Programs,
         options: StackOptions,

@@ -25,6 +25,7 @@ impl Stack {
         self.signal(part, Signal::SIGKILL)
     }
 
+    /// Stops the process until the result is dropped.
     pub fn pause_supervised(&self, part: Part) -> anyhow::Result<Paused<'_>> {
         self.signal(part, Signal::SIGSTOP)?;
         Ok(Paused(self, part))
