@@ -1,11 +1,12 @@
 //! OAUTHBEARER and the ACLs of docs/operate/connect.md, on a broker that verifies tokens and denies all else.
 
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use rdkafka::{
     ClientConfig, TopicPartitionList,
     consumer::{BaseConsumer, Consumer as _},
 };
+use tercet_connect::kafka::KafkaSettings;
 use tercet_harness::stack::{Broker, Part};
 use tercet_testbed::{
     eventually, kafka,
@@ -83,6 +84,25 @@ fn every_client_works_with_tokens_and_the_documented_acls() {
         run("ops", &create, Some(0), ".new.order.events.v1").await;
         run("ops", "audit", Some(0), "everything adds up").await;
         run("ops", "doctor --for running", None, "min.insync.replicas 1").await;
+
+        // A service that may only write must not take the refusal for a topic without lost events.
+        let topic = format!("{prefix}.payment.events.v1");
+        allow(
+            &kafka,
+            &format!("User:writer --operation Write --topic {topic}"),
+        )
+        .await;
+        let read = async |id: &str| {
+            let settings = KafkaSettings::read(&client(id).into_iter().collect()).unwrap();
+            settings
+                .headers_around(&listener, &topic, SystemTime::now())
+                .await
+        };
+        let events = eventually("ops reads the topic", SOON, async || read("ops").await);
+        assert!(!events.await.is_empty());
+        let is_refused = async || read("writer").await.is_none().then_some(());
+        eventually("the writer gets no answer", SOON, is_refused).await;
+
         for part in fixture::participants_then_order() {
             let log = fixture.log_of(part).to_lowercase();
             assert!(!log.contains("authorization failed"), "{part}: {log}");
@@ -132,18 +152,22 @@ async fn add_acls(kafka: &LocalKafka, prefix: &str) {
     let page = std::fs::read_to_string(root().join("docs/operate/connect.md")).unwrap();
     for line in page.lines().filter_map(|it| it.strip_prefix("allow User:")) {
         let arguments = format!("User:{}", line.replace("tercet.", &format!("{prefix}.")));
-        let mut command = tokio::process::Command::from(kafka.program());
-        command
-            .args([
-                "org.apache.kafka.tools.AclCommand",
-                "--bootstrap-server",
-                kafka.brokers(),
-            ])
-            .args(["--add", "--allow-principal"])
-            .args(arguments.split_whitespace());
-        let output = command.output().await.unwrap();
-        assert!(output.status.success(), "{line}: {output:?}");
+        allow(kafka, &arguments).await;
     }
+}
+
+async fn allow(kafka: &LocalKafka, arguments: &str) {
+    let mut command = tokio::process::Command::from(kafka.program());
+    command
+        .args([
+            "org.apache.kafka.tools.AclCommand",
+            "--bootstrap-server",
+            kafka.brokers(),
+        ])
+        .args(["--add", "--allow-principal"])
+        .args(arguments.split_whitespace());
+    let output = command.output().await.unwrap();
+    assert!(output.status.success(), "{arguments}: {output:?}");
 }
 
 /// The test itself uses the listener without authentication. Returns the address of the other.

@@ -24,12 +24,17 @@ const RECORDS_AROUND: i64 = 100;
 /// The headers of one record, by name.
 pub type RecordHeaders = BTreeMap<String, String>;
 
+/// ACLs show the topic, but forbid reading it.
+struct Forbidden;
+
+type Records = Result<Vec<RecordHeaders>, Forbidden>;
+
 impl KafkaSettings {
     /// The `ce_installation` headers of each partition's last record, sorted and distinct. A record without one adds
     /// nothing.
     pub async fn last_publishers(&self, brokers: &str, topic: &str) -> Members {
         let records = match self.read_around(brokers, topic, Offset::End, 1).await {
-            Ok(records) => records.into_iter(),
+            Ok(records) => records.unwrap_or_default().into_iter(),
             Err(no_answer) => return no_answer,
         };
         let named = records.filter_map(|mut headers| headers.remove(INSTALLATION_HEADER));
@@ -37,7 +42,7 @@ impl KafkaSettings {
     }
 
     /// The headers of each partition's last 100 records before `time`, and of its first 100 since. There are none if the
-    /// topic does not exist, or if ACLs forbid it. `None` if a partition cannot be read now.
+    /// topic does not exist, or if ACLs hide it. `None` if a partition cannot be read now, also for lack of `Read`.
     pub async fn headers_around(
         &self,
         brokers: &str,
@@ -48,7 +53,7 @@ impl KafkaSettings {
         let time = Offset::Offset(millis.try_into().ok()?);
         match self.read_around(brokers, topic, time, RECORDS_AROUND).await {
             Err(Members::Embedded) => Some(Vec::new()),
-            read => read.ok(),
+            read => read.ok()?.ok(),
         }
     }
 
@@ -59,7 +64,7 @@ impl KafkaSettings {
         topic: &str,
         time: Offset,
         count: i64,
-    ) -> Result<Vec<RecordHeaders>, Members> {
+    ) -> Result<Records, Members> {
         // librdkafka requires a group. It reads from given offsets also if ACLs forbid that group.
         let mut config = self.observer_config(brokers, &format!("{topic}.observer"));
         config
@@ -72,7 +77,7 @@ impl KafkaSettings {
             let deadline = Instant::now() + timeout;
             let partitions = partitions(observer, &topic, deadline)?;
             if partitions.is_empty() {
-                return Some(Vec::new());
+                return Some(Ok(Vec::new()));
             }
             let offsets = |time| offsets_at(observer, (&topic, &partitions), time, deadline);
             let (ends, middles) = (offsets(Offset::End)?, offsets(time)?);
@@ -131,7 +136,7 @@ fn read(
     topic: &str,
     mut unread: BTreeMap<i32, Range<i64>>,
     deadline: Instant,
-) -> Option<Vec<RecordHeaders>> {
+) -> Option<Records> {
     let mut starts = TopicPartitionList::new();
     for (&partition, range) in &unread {
         let start = Offset::Offset(range.start);
@@ -158,12 +163,12 @@ fn read(
                     topic,
                     "restores and copies are not detected: allow Read on the topic"
                 );
-                break;
+                return Some(Err(Forbidden));
             }
             _ => {}
         }
     }
-    Some(records)
+    Some(Ok(records))
 }
 
 fn headers(record: &BorrowedMessage<'_>) -> RecordHeaders {
