@@ -61,7 +61,7 @@ impl Shipment {
 /// Labels print a tracking number in groups, and people type it in any case: `1Z 000 AB1` is `1z000ab1`.
 pub fn is_same_tracking_number(one: &str, other: &str) -> bool {
     let key = |number: &str| {
-        let is_separator = |character: char| character.is_whitespace() || character == '-';
+        let is_separator = |character: char| !character.is_alphanumeric();
         number.replace(is_separator, "").to_lowercase()
     };
     one == other || (key(one) == key(other) && !key(one).is_empty())

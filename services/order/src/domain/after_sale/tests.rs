@@ -523,7 +523,7 @@ fn extra_parcel_takes_no_units_and_a_replaced_one_no_longer_counts() {
 #[test]
 fn tracking_number_names_its_parcel_in_any_spelling() {
     let mut sale = three_mugs();
-    for typed in ["1Z 000 AB1", "1z000ab1", "1Z-000-AB1", "1Z\u{a0}000AB1"] {
+    for typed in ["1Z 000 AB1", "1z000ab1", "1Z-000–AB1", "1Z\u{a0}000AB1"] {
         sale.ships(typed, units("MUG", 1), InTransit).unwrap();
         assert_eq!(sale.open(), units("MUG", 2), "{typed}");
     }
