@@ -5,10 +5,7 @@ pub(crate) mod file;
 pub(crate) mod import;
 pub(crate) mod summary;
 
-use std::{
-    collections::{BTreeMap, HashMap},
-    time::Duration,
-};
+use std::{collections::HashMap, time::Duration};
 
 use backon::{ExponentialBuilder, Retryable as _};
 use tercet_client::{
@@ -48,7 +45,7 @@ pub(crate) async fn nearest_sku(
 pub(crate) async fn overlooked_products(
     order_service: &Remote,
     new_products: &[(String, String)],
-    retiring: &BTreeMap<String, usize>,
+    file: &file::ProductFile,
 ) -> Result<Vec<String>, Failure> {
     let by_sku: HashMap<_, _> = new_products
         .iter()
@@ -66,7 +63,7 @@ pub(crate) async fn overlooked_products(
                 return Some(format!("the new SKU {new} differs from the existing {sku} only in case or leading zeros"));
             }
             let new = by_name.get(&product.name).filter(|new| **new != sku)?;
-            let stays = !product.retired() && !retiring.contains_key(sku);
+            let stays = !product.retired() && !file.retires(sku);
             stays.then(|| format!("{sku} stays on sale, although the new {new} has its name, and may be the same product: tercet product retire {sku}"))
         }));
         Ok(())
@@ -81,13 +78,13 @@ pub(crate) async fn products_for(
     file: &file::ProductFile,
 ) -> Result<HashMap<String, pb::Product>, Failure> {
     let mut all = HashMap::new();
-    if !file.is_partial && file.unpublished.is_empty() {
+    if !file.needs_products() {
         return Ok(all);
     }
     for_each_page(order_service, async |products| {
         let needed = products
             .into_iter()
-            .filter(|product| file.needs(&product.sku));
+            .filter(|product| file.is_partial || file.retires(&product.sku));
         all.extend(needed.map(|product| (product.sku.clone(), product)));
         Ok(())
     })

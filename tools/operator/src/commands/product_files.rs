@@ -107,12 +107,8 @@ impl Import {
         // Also with --yes: the services check every batch before the first one is written.
         let progress = screen.progress_of("comparing", file.count);
         let preview = import.preview(&file, &progress).await?;
-        let warnings = overlooked_products(
-            &import.order_service,
-            &preview.new_products,
-            &file.unpublished,
-        )
-        .await?;
+        let warnings =
+            overlooked_products(&import.order_service, &preview.new_products, &file).await?;
         drop(progress);
         let more = warnings.len().saturating_sub(import.listed_max);
         let more = (more > 0).then(|| format!("{more} more of these; --limit all lists them"));
@@ -203,7 +199,7 @@ impl Import {
             ));
         } else if file.count == 0 {
             let failure = Failure::new(Exit::Failed, format!("{name} has no products"));
-            return Err(failure.advise("add a row for each product below the header"));
+            return Err(failure.advise("add a row for each product below the header; one that is not published creates none"));
         }
         Ok(file)
     }

@@ -72,6 +72,13 @@ fn currency(code: &str) -> Result<Currency, String> {
 }
 
 #[derive(Debug)]
+struct Unpublished {
+    row: usize,
+    /// Of a SKU that was only derived. Another product may have that by chance, so the name must agree too.
+    name: Option<String>,
+}
+
+#[derive(Debug)]
 pub(crate) struct ProductFile {
     pub(crate) count: usize,
     pub(crate) remarks: Remarks,
@@ -79,8 +86,8 @@ pub(crate) struct ProductFile {
     pub(crate) notes: Vec<String>,
     /// If there are any, the file must not be imported.
     pub(crate) problems: Problems,
-    /// The SKUs that the shop does not sell, with their rows. After the check, those of the products to retire.
-    pub(crate) unpublished: BTreeMap<String, usize>,
+    /// The SKUs that the shop does not sell. After the check, those of the products to retire.
+    unpublished: BTreeMap<String, Unpublished>,
     /// Whether a row lacks the name or the price, so that it can only change a product.
     pub(crate) is_partial: bool,
     parser: Parser,
@@ -90,7 +97,7 @@ pub(crate) struct ProductFile {
     /// The first ones.
     locations: BTreeSet<String>,
     /// Of the plain list's product whose variants are being read.
-    is_hidden: bool,
+    plain_parent: plain::Parent,
     /// Of the Shopify product whose variants are being read.
     parent: shopify::Parent,
     parents: woocommerce::Parents,
@@ -127,7 +134,7 @@ impl ProductFile {
             listings: Sorter::new(),
             products: HashMap::new(),
             locations: BTreeSet::new(),
-            is_hidden: false,
+            plain_parent: plain::Parent::default(),
             parent: shopify::Parent::default(),
             parents: woocommerce::Parents::default(),
         };
@@ -169,12 +176,17 @@ impl ProductFile {
         &self.parser.header.suggestion
     }
 
-    /// Whether [`Self::check`] needs the present product with this SKU.
-    pub(crate) fn needs(&self, sku: &str) -> bool {
-        self.is_partial || self.unpublished.contains_key(sku)
+    /// Whether [`Self::check`] needs any of the present products.
+    pub(crate) fn needs_products(&self) -> bool {
+        self.is_partial || !self.unpublished.is_empty()
     }
 
-    /// Parses the values, with the present `products` that it [needs](Self::needs).
+    /// Whether the product with this SKU is one to retire. Before the check, whether it may be.
+    pub(crate) fn retires(&self, sku: &str) -> bool {
+        self.unpublished.contains_key(sku)
+    }
+
+    /// Parses the values, with the present `products` that it [needs](Self::needs_products).
     pub(crate) fn check(&mut self, products: HashMap<String, Product>) -> anyhow::Result<()> {
         self.products = products;
         let is_counting = !self.parser.options.no_stock
@@ -210,8 +222,11 @@ impl ProductFile {
                 _ => first = Some(listing),
             }
         }
-        self.unpublished
-            .retain(|sku, _| self.products.contains_key(sku));
+        self.unpublished.retain(|sku, found| {
+            let is_meant =
+                |product: &Product| found.name.as_ref().is_none_or(|name| *name == product.name);
+            self.products.get(sku).is_some_and(is_meant)
+        });
         self.count += self.unpublished.len();
         Ok(())
     }
@@ -229,8 +244,9 @@ impl ProductFile {
             let item = parser.parse(&listing?, &self.products);
             item.map_err(|problems| anyhow::anyhow!("a row is invalid: {problems:?}"))
         };
-        let retired =
-            |(sku, row): (&String, &usize)| Some(Ok(Item::retiring(self.products.get(sku)?, *row)));
+        let retired = |(sku, found): (&String, &Unpublished)| {
+            Some(Ok(Item::retiring(self.products.get(sku)?, found.row)))
+        };
         let published = self.listings.sorted().map(parse);
         published
             .filter_map(Result::transpose)
@@ -252,6 +268,7 @@ impl ProductFile {
             && let Some(next) = Header::parse(record, &self.parser.options.columns)?
         {
             self.parser.header = next;
+            self.plain_parent = plain::Parent::default();
             return Ok(Vec::new());
         }
         row.check_shape(delimiter)?;
@@ -261,7 +278,7 @@ impl ProductFile {
         }
         row.check_values(self.parser.options.no_stock)?;
         let listing = match self.parser.header.format {
-            Format::Plain => Some(plain::listing(&row, &mut self.is_hidden)),
+            Format::Plain => Some(plain::listing(&row, &mut self.plain_parent)),
             Format::Shopify => self.parent.listing(&row, &mut self.remarks)?,
             Format::ShopifyInventory => shopify::inventory(&row, &mut self.remarks)?,
             Format::WooCommerce => self.parents.listing(&row, &mut self.remarks)?,
@@ -274,17 +291,21 @@ impl ProductFile {
         if !listing.location.is_empty() && self.locations.len() < LOCATIONS_NAMED_MAX {
             self.locations.insert(listing.location.clone());
         }
-        if !listing.is_for_sale {
-            self.remarks.add(listing.row, Remark::NotPublished);
-            // An earlier import has taken the derived one if the row had no SKU then, or shared it.
-            let skus = [listing.sku, listing.derived_sku];
-            self.unpublished.extend(skus.map(|sku| (sku, listing.row)));
-        } else if !chosen.is_empty()
+        if !chosen.is_empty()
             && !chosen
                 .iter()
                 .any(|it| it.eq_ignore_ascii_case(&listing.location))
         {
             self.remarks.add(listing.row, Remark::OtherLocation);
+        } else if !listing.is_for_sale {
+            let (row, name) = (listing.row, listing.name);
+            self.remarks.add(row, Remark::NotPublished);
+            // An earlier import has taken the derived one if the row had no SKU then, or shared it.
+            self.unpublished
+                .entry(listing.derived_sku)
+                .or_insert(Unpublished { row, name });
+            self.unpublished
+                .insert(listing.sku, Unpublished { row, name: None });
         } else {
             self.parser.observe(&listing);
             self.is_partial |= listing.is_partial();

@@ -19,14 +19,36 @@ const NOT_PUBLISHED: &[&str] = &[
     "unpublished",
 ];
 
-/// Some shops give a product's status only in its first row. `is_hidden` carries it to the further variants.
-pub(super) fn listing(row: &Row<'_>, is_hidden: &mut bool) -> Listing {
+/// From the last row with a title. Some shops leave out the title and the status of a product's further variants.
+#[derive(Debug, Default)]
+pub(super) struct Parent {
+    title: String,
+    status: String,
+}
+
+pub(super) fn listing(row: &Row<'_>, parent: &mut Parent) -> Listing {
     let mut listing = cells(row);
-    let status = row.value(Column::Published).to_lowercase();
-    if !status.is_empty() || !row.continues_product() {
-        *is_hidden = NOT_PUBLISHED.contains(&status.as_str());
+    let mut status = row.value(Column::Published).to_lowercase();
+    if !row.has(Column::Name) || !row.value(Column::Name).is_empty() {
+        parent.title = row
+            .texts(Column::Name)
+            .into_iter()
+            .next()
+            .unwrap_or_default();
+        parent.status.clone_from(&status);
+    } else {
+        if status.is_empty() {
+            status.clone_from(&parent.status);
+        }
+        // A row without any name is a mistake, which the check names.
+        if let Some(variant) = &mut listing.name
+            && !variant.is_empty()
+            && !parent.title.is_empty()
+        {
+            *variant = format!("{} - {variant}", parent.title);
+        }
     }
-    listing.is_for_sale = !*is_hidden;
+    listing.is_for_sale = !NOT_PUBLISHED.contains(&status.as_str());
     if row
         .value(Column::SalePrice)
         .contains(|it| matches!(it, '1'..='9'))

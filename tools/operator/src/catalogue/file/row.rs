@@ -75,12 +75,6 @@ impl<'a> Row<'a> {
         self.filled().next().is_none()
     }
 
-    /// It leaves out what would begin a product: its title, or the first cell with its id.
-    pub(super) fn continues_product(&self) -> bool {
-        let has_no_title = self.has(Column::Name) && self.value(Column::Name).is_empty();
-        has_no_title || text::cell(self.cell(0)).is_empty()
-    }
-
     pub(super) fn has_number(&self) -> bool {
         self.value(self.number_column()).contains(char::is_numeric)
     }

@@ -63,30 +63,48 @@ fn sku_that_a_published_row_has_too_is_not_retired() {
 }
 
 #[test]
-fn further_variants_of_a_hidden_product_are_hidden() {
-    let file = "Id,Title,SKU,Size,Price,Visible
-p1,Old cap,CAP-S,S,9,No
-,,CAP-L,L,9,
-p2,Apron,APRON-S,S,25,
-,,APRON-L,L,27,
-p3,Bag,BAG-S,S,5,No
-,,BAG-L,L,5,Yes
-";
-    for names in [
-        &["--column=name=Size"][..],
-        &["--column=name=Title", "--column=name=Size"],
+fn only_the_product_that_a_row_means_is_retired() {
+    let by_handle =
+        "Handle,Title,Variant SKU,Variant Price,Status\nlamp-1,Old lamp,OLD,2,archived\n";
+    let without_note = "Notes,sku,name,price,status\nold,A,Pot,1,draft\n,HOOK-1,Hook,4,\n";
+    let elsewhere = "sku,location,stock,active\nLAMP-1,North,4,yes\nHOOK-1,South,0,no\n";
+    for (text, option) in [
+        (by_handle, "--currency=EUR"),
+        (without_note, "--currency=EUR"),
+        (elsewhere, "--location=North"),
     ] {
-        let file = read_with(file, &[names, &["--currency=EUR"]].concat()).unwrap();
-        let skus: Vec<_> = file.items().map(|item| item.unwrap().product.sku).collect();
-        assert_eq!(skus, ["APRON-L", "APRON-S", "BAG-L"], "{names:?}");
+        assert_eq!(
+            retired(&read_with(text, &[option]).unwrap()),
+            [""; 0],
+            "{text}"
+        );
     }
-    let without_ids = "SKU,Title,Size,Price,Visible\nCAP-S,Old cap,S,9,No\nCAP-L,,L,9,\n";
+}
+
+#[test]
+fn further_variants_have_the_title_and_the_status_of_their_product() {
+    let file = "Title,SKU,Size,Price,Visible
+Old cap,CAP-S,S,9,No
+,CAP-L,L,9,
+Apron,APRON-S,S,25,
+,APRON-L,L,27,
+Bag,BAG-S,S,5,No
+,BAG-M,M,5,Yes
+,BAG-L,L,5,
+";
     let options = [
         "--currency=EUR",
         "--column=name=Title",
         "--column=name=Size",
     ];
-    assert_eq!(imported(without_ids, &options), [""; 0]);
+    assert_eq!(
+        imported(file, &options),
+        [
+            "APRON-L|Apron - L|2700 EUR|-",
+            "APRON-S|Apron - S|2500 EUR|-",
+            "BAG-M|Bag - M|500 EUR|-"
+        ]
+    );
 }
 
 #[test]
