@@ -1,12 +1,12 @@
 //! OAUTHBEARER and the ACLs of docs/operate/connect.md, on a broker that verifies tokens and denies all else.
 
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, UNIX_EPOCH};
 
 use rdkafka::{
     ClientConfig, TopicPartitionList,
     consumer::{BaseConsumer, Consumer as _},
 };
-use tercet_connect::kafka::KafkaSettings;
+use tercet_connect::kafka::{KafkaSettings, Members};
 use tercet_harness::stack::{Broker, Part};
 use tercet_testbed::{
     eventually, kafka,
@@ -85,30 +85,41 @@ fn every_client_works_with_tokens_and_the_documented_acls() {
         run("ops", "audit", Some(0), "everything adds up").await;
         run("ops", "doctor --for running", None, "min.insync.replicas 1").await;
 
-        // A service that may only write must not take the refusal for a topic without lost events.
+        let settings = |id| KafkaSettings::read(&client(id).into_iter().collect()).unwrap();
         let topic = format!("{prefix}.payment.events.v1");
-        allow(
-            &kafka,
-            &format!("User:writer --operation Write --topic {topic}"),
-        )
-        .await;
-        let read = async |id: &str| {
-            let settings = KafkaSettings::read(&client(id).into_iter().collect()).unwrap();
-            settings
-                .headers_around(&listener, &topic, SystemTime::now())
-                .await
-        };
-        let events = eventually("ops reads the topic", SOON, async || read("ops").await);
-        assert!(!events.await.is_empty());
-        let is_refused = async || read("writer").await.is_none().then_some(());
-        eventually("the writer gets no answer", SOON, is_refused).await;
-
+        refusal_is_no_empty_topic(&kafka, (&listener, &topic), settings).await;
         for part in fixture::participants_then_order() {
             let log = fixture.log_of(part).to_lowercase();
             assert!(!log.contains("authorization failed"), "{part}: {log}");
         }
         fixture.close().await;
     });
+}
+
+/// After a failover, a service that may only write would otherwise conclude that its database has lost no event.
+async fn refusal_is_no_empty_topic(
+    kafka: &LocalKafka,
+    (listener, topic): (&str, &str),
+    settings: impl Fn(&'static str) -> KafkaSettings,
+) {
+    allow(
+        kafka,
+        &format!("User:writer --operation Write --topic {topic}"),
+    )
+    .await;
+    let read = async |id| {
+        settings(id)
+            .headers_around(listener, topic, UNIX_EPOCH)
+            .await
+    };
+    let events = eventually("ops reads the topic", SOON, async || read("ops").await);
+    assert!(!events.await.is_empty());
+    eventually("Kafka answers the writer", SOON, async || {
+        let publishers = settings("writer").last_publishers(listener, topic).await;
+        (publishers == Members::Listed(Vec::new())).then_some(())
+    })
+    .await;
+    assert_eq!(read("writer").await, None);
 }
 
 /// A saga also finishes without Kafka, so this checks the group's offsets and the history.
