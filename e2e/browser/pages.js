@@ -56,7 +56,7 @@ async function sagas(me, { hostile, stuck, waiting }, other) {
   await me.go("Sagas");
   await me.type("Older than", hostile);
   await me.press("Filter");
-  await me.reads("write a whole number and its unit");
+  await me.reads("write a number and its unit");
   await me.press("Reset");
   await me.press(hostile);
   await me.inspect("sagas", hostile, "oldest first");
