@@ -26,6 +26,8 @@ Operator.run(async (stranger, scene, open) => {
   await click(stranger, "Pay €6.90");
   await stranger.waitsFor("A price has changed");
 
+  await retiredProduct(await open());
+
   const abandoned = await buy("ABANDONED");
   await abandoned.page.goBack();
   await abandoned.waitsFor("No money has been taken yet");
@@ -74,8 +76,27 @@ Operator.run(async (stranger, scene, open) => {
 
   await stranger.inspect("storefront-basket", "Pay €24.90");
   await passed.inspect("storefront-order", "2 × PASSED", "Total\n€24.90");
+  await passed.page.route("**/orders/WEB-*", async (route) => {
+    const order = await (await route.fetch()).json();
+    await route.fulfill({ json: { ...order, withdrawnMinor: "200", isReturnRefused: true } });
+  });
+  await passed.waitsFor("Your return was not possible");
+  await passed.reads("Paid back by our staff or your bank\n€2.00");
+  await stranger.visit("/?order=WEB-unknown");
+  await stranger.waitsFor("We cannot find this order");
   await passed.press("Back to the shop");
   await passed.waitsFor("Choose a product first");
   assert.doesNotMatch(await passed.page.locator("#basket").innerText(), /Pay|Shipping|Total/);
   await abandoned.waitsFor("Your order is cancelled");
 });
+
+/** The page still offers a product that the shop no longer has. */
+async function retiredProduct(it) {
+  const products = [{ sku: "RETIRED", name: "Old vase", currency: "EUR", unitPriceMinor: "100" }];
+  await it.page.route("**/products", (route) => route.fulfill({ json: { products, currency: "EUR", shippingMinor: 490 } }), { times: 1 });
+  await it.visit("/");
+  await it.page.getByLabel("Old vase").fill("1");
+  await click(it, "Pay €5.90");
+  await it.waitsFor("removed from your basket: Old vase");
+  assert.doesNotMatch(await it.page.evaluate(() => localStorage.basket), /RETIRED/);
+}

@@ -42,7 +42,7 @@ async function call(path, options, notice = "The shop has not answered yet. We k
       if (attempt) $("unknown").textContent = "";
       if (!isRefused) return answer;
       const reason = answer?.error?.reason;
-      throw { reason, message: REFUSALS[reason] ?? "This is not possible. Reload the page." };
+      throw { reason, status: response.status, message: REFUSALS[reason] ?? "This is not possible. Reload the page." };
     }
     $("unknown").textContent = notice;
     await pause(Math.min(2 ** attempt / 4, 10) * (1 + Math.random()));
@@ -63,14 +63,22 @@ function showBasket() {
   card?.setAmount(total());
 }
 
+/** Returns whether the basket has lost a product that is no longer offered. */
 async function showProducts() {
+  const before = offer?.products ?? [];
   offer = await call("/products");
+  const gone = Object.keys(quantities).filter((sku) => !offer.products.some((it) => it.sku === sku && it.inStock !== false));
+  const names = gone.filter((sku) => quantities[sku]).map((sku) => [...offer.products, ...before].find((it) => it.sku === sku)?.name ?? sku);
+  for (const sku of gone) delete quantities[sku];
+  if (names.length) {
+    save(basket);
+    report({ message: `No longer available, and removed from your basket: ${names.join(", ")}.` });
+  }
   $("products").replaceChildren(...offer.products.map((it, index) => {
     const item = $("product").content.firstElementChild.cloneNode(true);
     const [picture, name, price, input] = item.querySelectorAll("span, strong, input");
     // Without an answer from the inventory, `inStock` is missing, and the order decides.
     input.disabled = it.inStock === false;
-    if (input.disabled) delete quantities[it.sku];
     [picture.textContent] = name.textContent = it.name;
     picture.style.setProperty("--hue", index * 67 + 130);
     price.textContent = input.disabled ? "Sold out" : money(it.unitPriceMinor, it.currency);
@@ -82,6 +90,7 @@ async function showProducts() {
   $("test-cards").hidden = Boolean(card);
   showBasket();
   $("basket").hidden = !$("order").hidden;
+  return names.length > 0;
 }
 
 /** The order's tone, headline and explanation. */
@@ -105,10 +114,11 @@ function showOrder(path, order) {
   $("again").hidden = order.state !== "STATE_CANCELLED" || !Object.keys(load().quantities).length;
   $("reference").textContent = `Order ${order.reference}`;
   showBill($("receipt"), order.lines, order.totalMinor, order.currency);
-  for (const [name, minor] of [["Refunded", order.refundedMinor], ["We still owe you", order.owedMinor]]) {
+  for (const [name, minor] of [["Refunded", order.refundedMinor], ["Paid back by our staff or your bank", order.withdrawnMinor], ["We still owe you", order.owedMinor]]) {
     if (minor > 0) $("receipt").append(make("dt", name), make("dd", money(minor, order.currency)));
   }
   $("parcels").textContent = order.parcels.map((it) => `Your parcel ${it.trackingNumber ?? ""} ${PARCELS[it.state]}.`).join(" ");
+  if (order.isReturnRefused) $("parcels").append(" Your return was not possible, and nothing was refunded for it. Please contact us.");
   const kept = order.lines.filter((it) => Number(it.shippedQuantity) > Number(it.returnedQuantity ?? 0));
   $("returns").replaceChildren(...kept.map((it) => make("button", `Return one ${it.name}`, {
     onclick: () => call(`${path}/returns/${it.sku}/${order.returnCount}`, { method: "POST" }).catch(report),
@@ -145,7 +155,12 @@ async function follow(reference, isNew) {
   const events = new EventSource(`${path}/events`);
   events.onmessage = ({ data }) => update(JSON.parse(data));
   events.onerror = () => events.close();
-  for (; ; await pause(2)) update(await call(path));
+  try {
+    for (; ; await pause(2)) update(await call(path));
+  } catch (error) {
+    if (error.status !== 404) throw error;
+    [$("headline").textContent, $("explanation").textContent] = ["We cannot find this order", "Check the link, and use the browser in which you have ordered."];
+  }
 }
 
 async function authenticate(path) {
@@ -170,8 +185,7 @@ $("basket").onsubmit = async (event) => {
     follow(reference, true).catch(report);
   } catch (error) {
     if (error.reason) save(Object.assign(basket, { isSent: false }));
-    if (error.reason === "TOTAL_MISMATCH") await showProducts();
-    report(error);
+    if (!error.reason || !await showProducts()) report(error);
   }
 };
 

@@ -91,13 +91,15 @@ def newest_reference() -> str:
 def for_customer(order: dict[str, Any]) -> dict[str, Any]:
     """Without the stage, the messages and the ids, which are for operators."""
     shown = ["reference", "state", "version", "challengeRequired", "lines"]
-    shown += ["currency", "totalMinor", "refundedMinor", "owedMinor"]
+    shown += ["currency", "totalMinor", "refundedMinor", "owedMinor", "withdrawnMinor"]
+    returns = order.get("returns", [])
     cancelled = order.get("cancelReason", {})
     return {name: order.get(name) for name in shown} | {
         "reason": cancelled.get("reason"),
         "missingLines": cancelled.get("missingLines", []),
         "parcels": order.get("shipments", []),
-        "returnCount": len(order.get("returns", [])),
+        "returnCount": len(returns),
+        "isReturnRefused": bool(returns) and returns[-1]["state"] == "STATE_REFUSED",
     }
 
 
