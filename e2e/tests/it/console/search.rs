@@ -117,6 +117,8 @@ fn orders_are_found_by_title_customer_and_parcel_in_any_case() {
             (format!("Order ...{end}"), page(0)),
             ("order a-1001".into(), page(1)),
             ("<B>jd1</B>".into(), page(1)),
+            ("bjd1b".into(), page(1)),
+            ("B JD-1 B".into(), page(1)),
             ("b-7".into(), page(2)),
             ("adam".into(), "/orders?search=adam".into()),
             (SKU.to_lowercase(), format!("/stock?sku={SKU}")),

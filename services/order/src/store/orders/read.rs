@@ -54,7 +54,7 @@ macro_rules! filtered {
 /// Each part repeats the expression and the condition of its index. A customer may have any number of orders, so only
 /// one page of them is read.
 const SEARCH: &str = filtered!(
-    "AND o.id = ANY (ARRAY(
+    r#"AND o.id = ANY (ARRAY(
          WITH candidates AS NOT MATERIALIZED (
              SELECT id, customer_id, created_at FROM orders
               WHERE (created_at, id) < (coalesce($1, 'infinity'::timestamptz), $2)
@@ -65,9 +65,12 @@ const SEARCH: &str = filtered!(
                      WHERE lower(customer_id) = lower($8) AND customer_id <> lower(customer_id)
                      ORDER BY created_at DESC, id DESC LIMIT $3)
          UNION ALL SELECT id FROM orders WHERE after_sale IS NOT NULL
-               AND lower(jsonb_path_query_array(after_sale, '$.shipments[*].tracking_number')::text)::jsonb ? lower($8)
+               AND array_remove(string_to_array(regexp_replace(
+                       lower(jsonb_path_query_array(after_sale, '$.shipments[*].tracking_number')::text),
+                       '\\.|[^[:alnum:]"]', '', 'g'), '"'), '')
+                   @> ARRAY[regexp_replace(lower($8), '[^[:alnum:]]', '', 'g')]
          UNION ALL SELECT order_id FROM order_references WHERE lower(reference) IN (lower($8), lower($9), lower($10))
-         UNION ALL SELECT id FROM orders WHERE right(id::text, 8) = lower($10) AND details->>'reference' IS NULL))"
+         UNION ALL SELECT id FROM orders WHERE right(id::text, 8) = lower($10) AND details->>'reference' IS NULL))"#
 );
 
 /// Which orders a list has, beside those of one customer or of all.
