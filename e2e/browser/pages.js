@@ -2,7 +2,7 @@
 const assert = require("node:assert/strict");
 const { Operator, nameOf } = require("./operator");
 
-const DONE = "Accepted, and recorded";
+const DONE = "Done, and recorded";
 
 Operator.run(async (me, scene, open) => {
   await lists(me, scene);
@@ -63,11 +63,11 @@ async function sagas(me, { hostile, stuck, waiting }, other) {
   await me.press(stuck[0]);
   await me.inspect("order-stuck", "STUCK PENDING", "an operator must act", "What to do", hostile, "Compensation is not possible");
 
-  await me.press("Retry");
+  await me.press("Retry", "#summary");
   await other.visit(me.page.url());
   await me.inspect("retry", "outstanding command");
   await me.confirm("Retry the saga");
-  await me.reads(DONE, `retry by ${me.scene.actor}`);
+  await me.reads("Still running", `retry by ${me.scene.actor}`);
   await other.confirm("Retry the saga");
   await other.inspect("retry-changed", "it has changed since you looked");
 
@@ -75,6 +75,8 @@ async function sagas(me, { hostile, stuck, waiting }, other) {
   await me.inspect("close", "Money kept\n10.00 EUR", "will not run: the undo of charge-payment", "Settle it first");
   await me.confirm("Close the saga", stuck[0]);
   await me.reads(DONE, "FAILED");
+  await me.visit("/");
+  await me.inspect("overview-kept", "was closed, and the shop still has 10.00 EUR");
   await me.visit(`/actions/retry-saga?id=${stuck[0]}`);
   await me.reads("This is not possible. The saga is finished.");
 
@@ -82,7 +84,7 @@ async function sagas(me, { hostile, stuck, waiting }, other) {
   await me.press("Compensate");
   await me.inspect("compensate", "the order is cancelled");
   await me.confirm("Compensate the saga");
-  await me.reads(DONE, "CANCELLED_BY_OPERATOR");
+  await me.reads("CANCELLED_BY_OPERATOR");
 }
 
 async function afterTheSale(me, { hostile, confirmed }) {
@@ -116,7 +118,7 @@ async function afterTheSale(me, { hostile, confirmed }) {
   await me.inspect("replace", "Places a free order of 1 × Green tea, 100 g");
 
   await me.go("Webhooks");
-  await me.inspect("webhooks", hostile, "given up");
+  await me.inspect("webhooks", hostile, "retries ended");
   await me.press("Send again");
   await me.confirm("Send again");
   await me.reads("must be one of ORDER_WEBHOOKS");
@@ -132,7 +134,7 @@ async function moneyAndStock(me, { confirmed, cancellable, declined, owed, dispu
   const requestId = () => me.page.locator("[name=request_id]").inputValue();
   const sent = await requestId();
   await me.confirm("Refund the payment");
-  await me.reads(DONE);
+  await me.waitsFor("2.50 EUR");
   await me.page.goBack();
   assert.equal(await requestId(), sent, "the back button must not lead to a second refund");
 
@@ -156,13 +158,13 @@ async function moneyAndStock(me, { confirmed, cancellable, declined, owed, dispu
   await me.press("Reopen");
   await me.inspect("reopen", "Queries the card processor again");
   await me.confirm("Reopen the payment");
-  await me.reads(DONE);
+  await me.waitsFor("It has ended");
 
   await me.search(cancellable);
   await me.press("Cancel the order");
   await me.inspect("cancel-order", "CONFIRMED");
   await me.confirm("Cancel the order");
-  await me.reads(DONE, "Saga cancel-order");
+  await me.reads("Saga cancel-order");
 
   await me.go("Stock");
   await me.inspect("stock", "TEAPOT-CLAY");
@@ -175,7 +177,7 @@ async function moneyAndStock(me, { confirmed, cancellable, declined, owed, dispu
   await me.press("Shard…");
   await me.inspect("shard", "1 → 4");
   await me.confirm("Shard the stock");
-  await me.reads(DONE, "498\t0\t498\t4");
+  await me.reads(DONE, "498\t0\t498\t0\t4");
 }
 
 async function products(me, { hostile }, other) {

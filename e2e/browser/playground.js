@@ -13,6 +13,10 @@ Operator.run(async (me, { inventoryPid }) => {
   await compensating(me, inventoryPid);
 
   await me.go("Playground");
+  await me.press("Order and kill payment-service");
+  await me.waitsFor("OrderConfirmed");
+
+  await me.go("Playground");
   await me.press("Pause for 10 s: inventory-service");
   assert.match(execFileSync("ps", ["-o", "stat=", "-p", String(inventoryPid)]).toString(), /^T/);
   await me.press("Kill order-service-1");

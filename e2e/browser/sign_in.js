@@ -13,7 +13,7 @@ Operator.run(async (me, { token, customer_token, reason }) => {
   await me.inspect("signed-in", "Sign out");
   await me.type("Reason", reason);
   await me.press("Adjust the stock");
-  await me.reads("Accepted, and recorded");
+  await me.reads("Done, and recorded");
   await me.press("Sign out", "header");
   await me.reads("Your token");
 });

@@ -50,6 +50,7 @@ pub const METHODS: &[(&str, &[&str])] = &[
 
     ("tercet.order.v1.OrderReportService/SearchOrders", STAFF),
     ("tercet.order.v1.OrderReportService/GetLastHour", &[OPERATOR]),
+    ("tercet.order.v1.OrderReportService/ListUnshippedUnits", &[OPERATOR]),
 
     ("tercet.saga.v1.SagaAdminService/ListSagas", &[OPERATOR]),
     ("tercet.saga.v1.SagaAdminService/SearchSagas", &[OPERATOR]),
@@ -79,6 +80,7 @@ pub const METHODS: &[(&str, &[&str])] = &[
     ("tercet.inbox.v1.InboxAdminService/ListDeadLetters", &[OPERATOR]),
     ("tercet.inbox.v1.InboxAdminService/GetDeadLetter", &[OPERATOR]),
     ("tercet.inbox.v1.InboxAdminService/RedriveDeadLetter", &[OPERATOR]),
+    ("tercet.inbox.v1.InboxAdminService/DiscardDeadLetter", &[OPERATOR]),
 
     ("tercet.payment.v1.PaymentService/ChargePayment", &[ORCHESTRATOR]),
     ("tercet.payment.v1.PaymentService/HoldPayment", &[ORCHESTRATOR]),

@@ -103,8 +103,8 @@ impl Hash for Payment {
 impl Hash for Refund {
     #[rustfmt::skip]
     fn hash<H: Hasher>(&self, to: &mut H) {
-        let Self { id, amount, origin, key_number, key_is_old } = self;
-        (id, amount.minor(), discriminant(origin), key_number, key_is_old).hash(to);
+        let Self { id, amount, origin, is_for_debt, key_number, key_is_old } = self;
+        (id, amount.minor(), discriminant(origin), is_for_debt, key_number, key_is_old).hash(to);
     }
 }
 

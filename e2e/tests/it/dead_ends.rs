@@ -236,7 +236,10 @@ async fn exchange_is_judged_as_a_whole(staff: &Staff<'_>) {
         .tries(Return, &order, &[Units(BOUGHT)])
         .await
         .unwrap_err();
-    assert!(refusal.contains("ORDER_REPLACED"), "{staff}: {refusal}");
+    assert!(
+        refusal.contains(staff.words("ORDER_REPLACED", "pays for a replacement")),
+        "{staff}: {refusal}"
+    );
     staff.does(Return, &order, &[Units(1), Amount(0)]).await;
     staff.completed_return(&order, 0).await;
     assert_eq!(
@@ -312,7 +315,10 @@ async fn disputed_order_is_claimed_only_knowingly(staff: &Staff<'_>) {
     staff.reads(&order, shown).await;
 
     let refusal = staff.tries(Claim, &order, &[]).await.unwrap_err();
-    assert!(refusal.contains("PAYMENT_WITHDRAWN"), "{staff}: {refusal}");
+    assert!(
+        refusal.contains(staff.words("PAYMENT_WITHDRAWN", "order is withdrawn")),
+        "{staff}: {refusal}"
+    );
     assert!(!fixture.sale(&order).await.claimed, "{staff}");
     staff.does(Claim, &order, &[AcceptWithdrawn]).await;
     assert!(fixture.sale(&order).await.claimed, "{staff}");

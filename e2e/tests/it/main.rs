@@ -23,6 +23,7 @@
 //! * [`debezium`]: the outboxes through Debezium: its records, both switches, a lost slot, a refused event.
 //! * [`demo`]: services are killed while the demo runs, and are restarted.
 //! * [`demo_keep`]: the demo stays up, and another shell can use it.
+//! * [`desk`]: what staff pay and count by command, judged by the card processor's records and by what can be ordered.
 //! * [`doctor`]: `tercet doctor` names what is wrong with a setup.
 //! * [`endings`]: every way in which an order can finish.
 //! * [`every_command`]: exit codes and JSON of the `tercet` command.
@@ -95,6 +96,7 @@ mod dead_letters;
 mod debezium;
 mod demo;
 mod demo_keep;
+mod desk;
 mod doctor;
 mod endings;
 mod every_command;

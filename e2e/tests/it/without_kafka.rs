@@ -237,6 +237,7 @@ async fn undone(fixture: &Fixture, card: &'static str) -> Order {
 async fn begin_refund(fixture: &Fixture, order: &Order, amount_minor: i64) {
     let to = &fixture.payment_service;
     let refund = RefundPartRequest {
+        beyond_debt: false,
         refund_id: Uuid::now_v7().to_string(),
         payment_id: order.payment_id.clone(),
         amount_minor,

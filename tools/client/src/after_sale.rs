@@ -11,7 +11,7 @@ use crate::{
     failure::{Exit, Failure},
     references,
     remote::Remote,
-    view::{CancelView, OrderView},
+    view::{CancelView, OrderView, ReturnView},
 };
 
 /// Longer than the default budget for reserving stock, and shorter than the minute after which proxies end a request.
@@ -21,6 +21,7 @@ const POLL_EVERY: Duration = Duration::from_millis(200);
 /// Reads `SKU=QUANTITY`, or a SKU alone as one unit.
 pub fn parse_units(text: &str) -> Result<pb::Units, String> {
     let (sku, quantity) = text.split_once('=').unwrap_or((text, "1"));
+    let (sku, quantity) = (sku.trim(), quantity.trim());
     if sku.is_empty() {
         return Err("there is no SKU before the =".to_owned());
     }
@@ -235,15 +236,7 @@ pub async fn confirmed_replacement(
     let began = Instant::now();
     loop {
         let latest = match OrderView::fetch(remote, id.clone()).await {
-            Ok(order) if order.order_state() == pb::order::State::Confirmed => return Ok(order),
-            Ok(order) if order.has_ended() => {
-                let why = order.cancel_reason.as_ref().map(CancelView::sentence);
-                let why = why.unwrap_or_default();
-                let what = format!(
-                    "the replacement {id} was cancelled, and nothing is sent: {why}. {remedy}"
-                );
-                return Err(Failure::new(Exit::Refused, what));
-            }
+            Ok(order) if is_replacement_confirmed(&order, remedy)? => return Ok(order),
             Ok(order) => order.stage,
             Err(failure) => failure.what,
         };
@@ -253,6 +246,54 @@ pub async fn confirmed_replacement(
         }
         sleep(POLL_EVERY).await;
     }
+}
+
+/// `false` while it is pending. If it is cancelled, the failure ends with `remedy`.
+pub fn is_replacement_confirmed(order: &OrderView, remedy: &str) -> Result<bool, Failure> {
+    if !order.has_ended() || order.order_state() == pb::order::State::Confirmed {
+        return Ok(order.has_ended());
+    }
+    let why = order.cancel_reason.as_ref().map(CancelView::sentence);
+    let (id, why) = (&order.order_id, why.unwrap_or_default());
+    let what = format!("the replacement {id} was cancelled, and nothing is sent: {why}. {remedy}");
+    Err(Failure::new(Exit::Refused, what))
+}
+
+/// `false` while it is pending. A refused return is a failure.
+pub fn is_return_completed(taken: &ReturnView) -> Result<bool, Failure> {
+    if taken.reason.is_empty() {
+        return Ok(!taken.is_pending());
+    }
+    let what = format!(
+        "the card processor refused the refund ({}); nothing was returned",
+        taken.reason
+    );
+    Err(Failure::new(Exit::Refused, what))
+}
+
+/// The return that precedes a cancel, so that these units are refunded and not restocked.
+pub fn write_off(
+    order: &OrderView,
+    lines: Vec<pb::Units>,
+) -> Result<pb::ReturnLinesRequest, Failure> {
+    if order.is_with_warehouse() {
+        let what = "the warehouse has the order, so it cannot be cancelled: take a return instead";
+        return Err(Failure::new(Exit::Refused, what));
+    }
+    Ok(pb::ReturnLinesRequest {
+        order_id: order.order_id.clone(),
+        lines,
+        unsellable: true,
+        unshipped: true,
+        ..Default::default()
+    })
+}
+
+/// The failure of a cancel whose [`write_off`] has not ended in time.
+pub fn write_off_is_pending() -> Failure {
+    let what = "the order is not cancelled yet, because the refund of the unsellable units is still running: \
+                cancel the rest when that has ended";
+    Failure::new(Exit::Refused, what)
 }
 
 /// A connection that breaks during a call gives [`Exit::Failed`], although the order may exist.

@@ -21,6 +21,7 @@ pub mod screen;
 pub mod service;
 pub mod settings;
 pub mod signals;
+pub mod stock;
 pub mod stuck;
 pub mod target;
 pub mod textfile;

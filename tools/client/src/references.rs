@@ -14,6 +14,7 @@ const CANDIDATES_MAX: i32 = 10;
 
 /// The id of the order that `text` names, by its id, its reference or its short name.
 pub async fn order_id(remote: &Remote, text: &str) -> Result<String, Failure> {
+    let text = text.trim();
     match find(remote, text).await {
         Ok(Some(id)) => Ok(id),
         // The command's own call says what is wrong with that id.
@@ -21,14 +22,35 @@ pub async fn order_id(remote: &Remote, text: &str) -> Result<String, Failure> {
         Ok(None) => {
             let what =
                 format!("no order has the id or the reference {text:?}, nor that short name");
-            Err(Failure::usage(what).advise("tercet order list"))
+            let advice = match similar_reference(remote, text).await {
+                Some(reference) => format!("did you mean '{}'?", one_line(&reference)),
+                None => "tercet order list".to_owned(),
+            };
+            Err(Failure::usage(what).advise(advice))
         }
         Err(failure) => Err(failure),
     }
 }
 
+/// A reference in another case, or with the `#` that a shell takes for a comment.
+async fn similar_reference(remote: &Remote, text: &str) -> Option<String> {
+    for query in [text.to_owned(), format!("#{text}")] {
+        let request = pb::SearchOrdersRequest {
+            query: query.clone(),
+            ..Default::default()
+        };
+        let page = call!(remote, order_report_service.search_orders, request).await;
+        let mut references = page.ok()?.orders.into_iter().map(|order| order.reference);
+        if let Some(found) = references.find(|known| known.eq_ignore_ascii_case(&query)) {
+            return Some(found);
+        }
+    }
+    None
+}
+
 /// For an argument that may also name something else: `text` as it is, unless it names an order.
 pub async fn order_id_or_itself(remote: &Remote, text: &str) -> Result<String, Failure> {
+    let text = text.trim();
     let found = match find(remote, text).await {
         Err(failure) if offers_no_orders(&failure) => None,
         found => found?,

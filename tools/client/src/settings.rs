@@ -157,6 +157,11 @@ pub fn parse_time(text: &str) -> Result<OffsetDateTime, &'static str> {
     time.ok_or("must be a time with its zone, such as 2026-03-01T09:00:00Z, or an age, such as 90m, 26h or 7d")
 }
 
+/// An id, a reference or a SKU without the blanks that were copied with it.
+pub fn parse_name(text: &str) -> Result<String, std::convert::Infallible> {
+    Ok(text.trim().to_owned())
+}
+
 /// Parses an age such as `90m`, `26h` or `7d`.
 ///
 /// For humantime, `15M` is months and `5ms` is milliseconds. Both are more likely mistyped minutes, and are refused.

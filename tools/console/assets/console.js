@@ -37,9 +37,9 @@ if (toggle) {
   setTimeout(repeat, EVERY_MS);
 }
 
-// After a lost response, the back button loads an action's form again. With a new id, it would take effect twice.
-const requestId = document.querySelector("input[name=request_id]");
-if (requestId) {
-  requestId.value = history.state?.requestId ?? requestId.value;
-  history.replaceState({ requestId: requestId.value }, "");
+// After a lost response, the back button loads an action's form again. As a new preview, it would take effect twice.
+const fields = [...document.querySelectorAll("form[aria-label=Confirm] :is([name=request_id], [name=seen])")];
+if (fields.length) {
+  for (const field of fields) field.value = history.state?.[field.name] ?? field.value;
+  history.replaceState(Object.fromEntries(fields.map((field) => [field.name, field.value])), "");
 }

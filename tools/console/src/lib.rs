@@ -15,6 +15,7 @@ mod pages;
 mod pictures;
 mod playground;
 mod prefix;
+mod problems;
 mod refusals;
 mod restored;
 mod run;

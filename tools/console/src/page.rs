@@ -15,6 +15,7 @@ use tercet_client::{
 
 use crate::{
     command::Command,
+    problems::{details, message},
     visit::{ACTOR_COOKIE, Visit},
 };
 
@@ -102,7 +103,7 @@ impl Page {
             .find(|it| it.has_reason("UNAUTHENTICATED"));
         if let Some(refused) = refused.filter(|_| self.status != StatusCode::UNAUTHORIZED) {
             self = Self::sign_in(
-                visit.return_path(),
+                &visit.return_path(),
                 visit.has_token.then(|| refused.clone()),
             );
         }
@@ -110,11 +111,10 @@ impl Page {
             .parameters
             .iter()
             .map(|(name, value)| (name.clone(), json!(value)));
-        let problems = self.failures.iter().map(|it| {
-            let cause = Some(&it.what).filter(|what| **what != message(it));
-            let details: Vec<_> = cause.into_iter().chain(&it.endpoint).collect();
-            json!({ "message": message(it), "details": details })
-        });
+        let problems = self
+            .failures
+            .iter()
+            .map(|it| json!({ "message": message(it), "details": details(it) }));
         let frame = json!({
             "path": visit.uri.path(),
             "parameters": parameters.collect::<Map<_, _>>(),
@@ -143,21 +143,6 @@ impl Page {
                     .into_response()
             }
         }
-    }
-}
-
-/// A service's own message does not name it, so an outage is put in words here.
-fn message(failure: &Failure) -> String {
-    let service = failure
-        .endpoint
-        .as_deref()
-        .and_then(|it| it.split(' ').next());
-    match service.filter(|_| failure.exit == Exit::Unreachable) {
-        Some(service) if failure.has_reason("TEMPORARILY_UNAVAILABLE") => {
-            format!("{service} is running, but cannot use its database")
-        }
-        Some(service) => format!("{service} is down or does not answer"),
-        None => failure.what.clone(),
     }
 }
 

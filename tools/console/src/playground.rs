@@ -20,6 +20,8 @@ pub enum Play {
     Order(String),
     /// Kill a part.
     Kill(usize),
+    /// Place an order, and kill a part before it can end.
+    OrderAndKill(usize),
     /// Pause a part for [`Playground::PAUSE`].
     Pause(usize),
     /// Place an order whose refund is refused.

@@ -76,6 +76,7 @@ impl Server {
             timeout,
             playground: None,
             sessions: Sessions::default(),
+            confirmed: actions::Confirmed::default(),
             templates: templates::load(&prefix).context("a template is invalid")?,
             prefix,
         };

@@ -7,7 +7,7 @@ use minijinja::Environment;
 use tercet_client::admin::Remotes;
 use tercet_service_kit::{cross_site::host_name, settings::http_url};
 
-use crate::{playground::Playground, prefix::Prefix, sessions::Sessions};
+use crate::{actions::Confirmed, playground::Playground, prefix::Prefix, sessions::Sessions};
 
 const JAEGER_URL: &str = "http://localhost:16686";
 
@@ -65,5 +65,6 @@ pub(crate) struct Console {
     /// Only in the demo.
     pub(crate) playground: Option<Playground>,
     pub(crate) sessions: Sessions,
+    pub(crate) confirmed: Confirmed,
     pub(crate) templates: Environment<'static>,
 }

@@ -84,10 +84,21 @@ impl Visit {
         remotes(&self.console, token, &Method::GET)
     }
 
-    /// Where the visitor continues after signing in.
-    pub(crate) fn return_path(&self) -> &str {
-        let here = self.uri.path_and_query().filter(|_| self.method.is_safe());
-        here.map_or("/", PathAndQuery::as_str)
+    /// Where the visitor continues after signing in. An action leads to its preview, with all that was typed.
+    pub(crate) fn return_path(&self) -> String {
+        let path = self.uri.path();
+        if self.method.is_safe() {
+            return self
+                .uri
+                .path_and_query()
+                .map_or("/", PathAndQuery::as_str)
+                .to_owned();
+        }
+        if !path.starts_with("/actions/") {
+            return "/".to_owned();
+        }
+        let mut query = form_urlencoded::Serializer::new(String::new());
+        format!("{path}?{}", query.extend_pairs(&self.parameters).finish())
     }
 
     /// Whether the saga's subject is an order of the shop. Another orchestrator may use the same name for a kind.

@@ -86,6 +86,7 @@ pub(crate) fn shown(order: &OrderView) -> Value {
     };
     let added = [
         ("name", json!(name(order))),
+        ("has_ended", json!(order.has_ended())),
         ("progress", json!(words(progress(order)))),
         ("goods", json!(all_goods(order))),
         ("open_goods", json!(goods(order, &order.open))),

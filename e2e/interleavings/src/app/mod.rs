@@ -98,6 +98,7 @@ impl Payments {
             id,
             amount,
             origin,
+            is_for_debt: false,
             key_number,
             key_is_old: false,
         };

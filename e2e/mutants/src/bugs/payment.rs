@@ -6,15 +6,15 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a return pays the debt of a failed refund",
         file: "services/payment/src/domain/after_sale/returns.rs",
-        before: "reduce_owed(0)",
-        after: "reduce_owed(amount.minor())",
+        before: "after.count_return(self.share_of(refund));",
+        after: "after.count_return((self.share_of(refund) - self.owed_minor).max(0));",
         test: Unit("tests::refund_return::return_waits_for_another_refund_and_leaves_its_debt"),
     },
     Bug {
         name: "a return ignores what was refunded before",
         file: "services/payment/src/domain/after_sale/returns.rs",
-        before: "self.net_paid_minor()",
-        after: "self.captured_minor",
+        before: "debt_with(share_minor) - debt_with(0)",
+        after: "share_minor + debt_with(0).min(0)",
         test: Unit(
             "tests::refund_return::return_gets_only_what_an_unknown_outside_refund_has_left",
         ),
@@ -45,8 +45,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a return that gets nothing is not counted",
         file: "services/payment/src/domain/after_sale/returns.rs",
-        before: "saturating_add(share_minor);\n        let owed_minor",
-        after: "saturating_add(share_minor.min(0));\n        let owed_minor",
+        before: "after.count_return(share_minor);",
+        after: "after.count_return(0);",
         test: Unit("tests::refund_return::reversed_dispute_owes_what_returns_did_not_get"),
     },
     Bug {
@@ -265,12 +265,28 @@ pub(super) const BUGS: &[Bug] = &[
         ),
     },
     Bug {
-        name: "a return's lost refund pays a debt",
+        name: "a cancel's lost refund pays a debt",
         file: "services/payment/src/domain/disputes/check.rs",
-        before: "!lost_id.is_some_and(is_saga_refund_id)",
-        after: "!lost_id.is_some_and(is_saga_refund_id) || is_lost",
+        before: "is_return_id(id) || !is_saga_refund_id(id)",
+        after: "is_lost || !is_saga_refund_id(id)",
         test: Unit(
-            "domain::after_sale::entitlement::tests::lost_refund_pays_an_equal_debt_unless_it_is_a_sagas",
+            "domain::after_sale::entitlement::tests::lost_refund_pays_an_equal_debt_unless_it_is_a_cancels",
         ),
+    },
+    Bug {
+        name: "a pending refund pays no debt",
+        file: "services/payment/src/domain/disputes/check.rs",
+        before: "outside.saturating_add(of_sagas.min(balance.unrefunded()))",
+        after: "of_sagas.min(balance.unrefunded())",
+        test: Unit(
+            "domain::after_sale::entitlement::tests::same_records_give_the_same_debt_in_every_order",
+        ),
+    },
+    Bug {
+        name: "a lost lease loses its backoff",
+        file: "services/payment/src/store/payments/lease.rs",
+        before: "const TAKEOVER_LEASES_MAX: i32 = 8;",
+        after: "const TAKEOVER_LEASES_MAX: i32 = 0;",
+        test: Unit("tests::advance_payment::takeovers_of_a_lost_lease_back_off"),
     },
 ];

@@ -2,8 +2,8 @@
 
 use tercet_contracts::{
     order::v1::{
-        GetOrderHistoryRequest, ListActivityRequest, RebuildOrderHistoryRequest,
-        SearchOrdersRequest, order::State,
+        GetOrderHistoryRequest, ListActivityRequest, ListUnshippedUnitsRequest,
+        RebuildOrderHistoryRequest, SearchOrdersRequest, order::State,
     },
     wkt::Timestamp,
 };
@@ -28,6 +28,15 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
     };
     vec![
         Table::new("tercet.order.v1.OrderReportService/GetLastHour", ()).done(),
+        Table::new(
+            "tercet.order.v1.OrderReportService/ListUnshippedUnits",
+            ListUnshippedUnitsRequest::default(),
+        )
+        .none_of("skus", ["", "a b", "a\0"], |it, bad| {
+            it.skus = vec![bad.into()];
+        })
+        .bad("too many", ["skus"], |it| it.skus = vec!["A".into(); 501])
+        .done(),
         Table::new("tercet.order.v1.OrderReportService/SearchOrders", search)
             .none_of("state", [0, 99], |it, bad| it.state = bad)
             .bad("a control character", ["customer_id"], |it| {

@@ -2,7 +2,8 @@
 
 use serde_json::json;
 use tercet_contracts::inbox::v1::{
-    GetDeadLetterRequest, ListDeadLettersRequest, RedriveDeadLetterRequest,
+    DiscardDeadLetterRequest, GetDeadLetterRequest, ListDeadLettersRequest,
+    RedriveDeadLetterRequest,
 };
 use tercet_grpc_status::Code;
 
@@ -19,6 +20,7 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
         list_dead_letters(known),
         get_dead_letter(),
         redrive_dead_letter(),
+        discard_dead_letter(),
     ]
 }
 
@@ -65,6 +67,21 @@ fn redrive_dead_letter() -> MethodTable {
             it.actor = long(501);
             it.reason = long(501);
         })
+        .refused("one that is not there", NOT_FOUND, &[], |it| {
+            it.dead_letter_id = 7;
+        })
+        .done()
+}
+
+fn discard_dead_letter() -> MethodTable {
+    let valid = DiscardDeadLetterRequest {
+        dead_letter_id: 1,
+        actor: "ann".to_owned(),
+        reason: "it can never be read".to_owned(),
+    };
+    Table::new("tercet.inbox.v1.InboxAdminService/DiscardDeadLetter", valid)
+        .none_of("actor", NO_REMARKS, |it, bad| it.actor = bad.into())
+        .none_of("reason", NO_REMARKS, |it, bad| it.reason = bad.into())
         .refused("one that is not there", NOT_FOUND, &[], |it| {
             it.dead_letter_id = 7;
         })

@@ -129,6 +129,7 @@ const NOT_REMARKS: [&str; 4] = ["", " ", "a\nb", "a\0"];
 
 fn refund_part(known: &KnownData) -> MethodTable {
     let valid = RefundPartRequest {
+        beyond_debt: false,
         refund_id: Uuid::now_v7().to_string(),
         payment_id: known.order.payment_id.clone(),
         amount_minor: i64::MAX,
@@ -195,6 +196,7 @@ fn reopen_payment(known: &KnownData) -> MethodTable {
 
 fn record_repayment(known: &KnownData) -> MethodTable {
     let valid = RecordRepaymentRequest {
+        beyond_debt: false,
         payment_id: known.order.payment_id.clone(),
         amount_minor: 1,
         currency: "EUR".to_owned(),

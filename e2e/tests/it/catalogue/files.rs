@@ -137,10 +137,10 @@ async fn counts_keep_reserved_stock(fixture: &Fixture) {
         .await
     };
     let output = import(1, "").await;
-    assert_has(&output, "8 → 3 (reserved)");
+    assert_has(&output, "8 → 3 (orders lack 2)");
     assert_has(
         &output,
-        "the file counts less than is reserved for 1 of them",
+        "the file counts less than is reserved or sold for 1 of them",
     );
     assert_has(&import(1, "").await, "0 to change");
     assert_has(&import(50, " --no-stock").await, "0 to change");
@@ -201,7 +201,11 @@ fn edited_export_brings_no_sold_stock_back() {
         let fixture = Fixture::start("edited-export", |options| options).await;
         let import = async |content: &str| {
             let path = file(&fixture, "edited.csv", content);
-            run(&fixture, &format!("product import {path} --yes")).await
+            run(
+                &fixture,
+                &format!("product import {path} --yes --counted for-sale"),
+            )
+            .await
         };
         let list = "sku,name,price,currency,stock\nA,Tin,5,EUR,5\nB,Cup,5,EUR,5\nC,Pot,5,EUR,5\nD,Mat,5,EUR,\n";
         assert_has(&import(list).await.1, "nobody can order D without stock");

@@ -115,12 +115,13 @@ fn concurrent_edits_of_one_product_both_take_effect() {
 fn misspelt_sku_gets_a_suggestion_and_doctor_names_it() {
     fixture::run(async {
         let fixture = Fixture::start("misspelt", |options| options).await;
-        let output = succeeds(&fixture, "stock adjust MUG-STNE 5 --reason delivery").await;
-        assert_has(&output, "MUG-STNE had no stock before: the SKU was created");
-        assert_has(
-            &output,
-            "Did you mean MUG-STONE? To undo this: tercet stock adjust MUG-STNE -5",
+        let (exit, output) = run(&fixture, "stock adjust MUG-STNE 5 --reason delivery").await;
+        assert!(
+            exit == 3 && output.contains("did you mean MUG-STONE?"),
+            "{output}"
         );
+        // inventory-service's own API knows no products.
+        fixture.api.adjust("MUG-STNE", 5).await;
         let output = succeeds(&fixture, "stock adjust MUG-STONE 5 --reason delivery").await;
         assert!(
             !output.contains("created") && !output.contains("no product"),

@@ -35,6 +35,10 @@ async fn status(request: RequestBuilder) -> StatusCode {
     request.send().await.unwrap().status()
 }
 
+async fn confirmed(request: RequestBuilder) -> StatusCode {
+    super::confirm(request).await.status()
+}
+
 async fn adjustments(fixture: &Fixture) -> Vec<String> {
     sqlx::query_scalar(ADJUSTMENTS)
         .fetch_all(&fixture.pools.inventory)
@@ -69,12 +73,11 @@ fn only_complete_forms_of_its_own_pages_change_anything() {
             let request = headers.iter().fold(console.adjust("forged", id), with);
             assert_eq!(status(request).await, expected, "{headers:?}");
         }
-        for (reason, expected) in [(" ", 400), ("a\0", 422), (&"x".repeat(99_000), 413)] {
-            assert_eq!(
-                status(console.adjust(reason, id).header("origin", &url)).await,
-                expected
-            );
-        }
+        let own = |reason: &str| console.adjust(reason, id).header("origin", &url);
+        assert_eq!(confirmed(own(" ")).await, 400);
+        assert_eq!(confirmed(own("a\0")).await, 422);
+        assert_eq!(status(own("without a preview")).await, 422);
+        assert_eq!(status(own(&"x".repeat(99_000))).await, 413);
         for (host, expected) in [("other.test", 421), ("console.test:80", 200)] {
             assert_eq!(
                 status(http().get(&url).header("host", host)).await,
@@ -96,7 +99,7 @@ fn only_complete_forms_of_its_own_pages_change_anything() {
 
         for _ in 0..2 {
             assert_eq!(
-                status(console.adjust("found", id).header("origin", &url)).await,
+                confirmed(console.adjust("found", id).header("origin", &url)).await,
                 303
             );
         }
@@ -154,7 +157,7 @@ fn console_beyond_the_loopback_opens_no_service_unless_allowed() {
 
         let console = Console::start(&fixture, &[choice("unauthenticated")]).await;
         let adjust = console.adjust("allowed", Uuid::now_v7());
-        assert_eq!(status(adjust.header("origin", &console.url)).await, 303);
+        assert_eq!(confirmed(adjust.header("origin", &console.url)).await, 303);
         assert_eq!(adjustments(&fixture).await, ["bob: allowed"]);
         drop(console);
         fixture.close().await;
@@ -208,7 +211,10 @@ fn visitor_never_gets_the_credentials_of_the_console() {
             status(adjust("a shop").bearer_auth(issuer.token("shop", "service"))).await,
             403
         );
-        assert_eq!(status(adjust("by a proxy").bearer_auth(&token)).await, 303);
+        assert_eq!(
+            confirmed(adjust("by a proxy").bearer_auth(&token)).await,
+            303
+        );
 
         let post = |path| http().post(format!("{url}/{path}")).header("origin", url);
         assert_eq!(status(post("sign-in").form(&[("token", "\n")])).await, 401);
@@ -224,7 +230,7 @@ fn visitor_never_gets_the_credentials_of_the_console() {
         );
         let (cookie, _) = cookie.split_once(';').unwrap();
         assert_eq!(
-            status(adjust("signed in").header("cookie", cookie)).await,
+            confirmed(adjust("signed in").header("cookie", cookie)).await,
             303
         );
         assert_eq!(status(post("sign-out").header("cookie", cookie)).await, 303);

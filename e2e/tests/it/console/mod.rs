@@ -2,6 +2,7 @@
 //! Their screenshots are written to `target/tmp/console-screenshots`.
 
 mod access;
+mod actions;
 mod benchmark;
 mod drill;
 pub(crate) mod onboarding;
@@ -131,6 +132,27 @@ pub(crate) fn http() -> reqwest::Client {
         .redirect(reqwest::redirect::Policy::none())
         .build()
         .unwrap()
+}
+
+/// Sends a form with the `seen` of its preview, which is read with the same headers.
+pub(crate) async fn confirm(form: reqwest::RequestBuilder) -> reqwest::Response {
+    let mut request = form.build().unwrap();
+    let body = String::from_utf8(request.body().unwrap().as_bytes().unwrap().to_vec()).unwrap();
+    let preview = http()
+        .get(format!("{}?{body}", request.url()))
+        .headers(request.headers().clone());
+    let page = preview.send().await.unwrap().text().await.unwrap();
+    let seen = hidden(&page, "seen").unwrap_or_default();
+    *request.body_mut() = Some(format!("{body}&seen={seen}").into());
+    http().execute(request).await.unwrap()
+}
+
+/// The value of a page's field, as it is written there.
+fn hidden<'a>(page: &'a str, name: &str) -> Option<&'a str> {
+    page.split_once(&format!("name=\"{name}\" value=\""))?
+        .1
+        .split('"')
+        .next()
 }
 
 /// For [`stuck_orders`]: reservations expire soon, and payment-service does not retry a refused refund during a test.

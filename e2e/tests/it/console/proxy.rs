@@ -30,8 +30,7 @@ fn values(html: &str, attribute: &str) -> Vec<String> {
 
 async fn post(url: &str, path: &str, form: &[(&str, &str)]) -> Response {
     let request = http().post(format!("{url}{PREFIX}{path}"));
-    let request = request.header("origin", url).form(form);
-    request.send().await.unwrap()
+    super::confirm(request.header("origin", url).form(form)).await
 }
 
 /// Follows every link, asset and redirect. Returns the paths, without the prefix, of those and of all forms.

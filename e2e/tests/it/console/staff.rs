@@ -74,15 +74,9 @@ fn sold_out_replacement_fails_in_command_and_console() {
             ("value", "E2E-LAST=1"),
             ("actor", "ann"),
             ("reason", "exchange"),
-            ("request_id", "sold-out"),
         ];
         let post = super::http().post(format!("{}/actions/replace-order", console.url));
-        let response = post
-            .header("origin", &console.url)
-            .form(&form)
-            .send()
-            .await
-            .unwrap();
+        let response = super::confirm(post.header("origin", &console.url).form(&form)).await;
         assert_eq!(response.status(), 422);
         let page = response.text().await.unwrap();
         assert!(page.contains(missing), "{page}");

@@ -407,14 +407,23 @@ impl Staff<'_> {
     /// Opens the preview and confirms it. As in a browser, only what the preview's form has is sent.
     async fn confirm(&self, action: &str, query: &[(&str, String)]) -> Result<(), String> {
         let url = format!("{}/actions/{action}", self.console_url);
-        let preview = send(|| http().get(&url).query(query), StatusCode::OK).await?;
-        let mut form = hidden_fields(&preview);
-        form.extend([("actor", "ann"), ("reason", "the customer has called")]);
-        let post = || {
-            let request = http().post(&url).form(&form);
-            request.header("sec-fetch-site", "same-origin")
-        };
-        send(post, StatusCode::SEE_OTHER).await.map(drop)
+        loop {
+            let preview = send(|| http().get(&url).query(query), StatusCode::OK).await?;
+            let mut form = hidden_fields(&preview);
+            form.extend([("actor", "ann"), ("reason", "the customer has called")]);
+            let sends = std::cell::Cell::new(0);
+            let post = || {
+                sends.set(sends.get() + 1);
+                let request = http().post(&url).form(&form);
+                request.header("sec-fetch-site", "same-origin")
+            };
+            match send(post, StatusCode::SEE_OTHER).await {
+                // By an event, or by the first send if that had no answer.
+                Err(page) if page.contains("changed since you looked") && sends.get() == 1 => {}
+                Err(page) if !page.contains("changed since you looked") => return Err(page),
+                _ => return Ok(()),
+            }
+        }
     }
 }
 
@@ -428,9 +437,7 @@ async fn send(request: impl Fn() -> RequestBuilder, success: StatusCode) -> Resu
         let response = request().send().await.unwrap();
         let status = response.status();
         let body = response.text().await.unwrap();
-        // A repeat can arrive while the first call with its key is still running.
-        let is_early = body.contains("IDEMPOTENCY_KEY_IN_FLIGHT");
-        if is_early || matches!(status.as_u16(), 503 | 504) {
+        if matches!(status.as_u16(), 503 | 504) {
             Err(body)
         } else {
             Ok((status, body))

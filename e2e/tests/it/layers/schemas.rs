@@ -180,6 +180,8 @@ fn can_have(field: &str, value: &str) -> bool {
     match field {
         // Any other reason is a participant's own text.
         "waiting_reason" => value == tercet_saga::OUTCOME_PENDING,
+        // The inbox stores it as SKIPPED with a detail.
+        "entry" if value == "DISCARD" => true,
         // A parcel is stored as JSON, so no constraint lists its states.
         "state" if serde_json::from_value::<ShipmentState>(value.into()).is_ok() => true,
         _ if STATE_FIELDS.contains(&field) => is_state(value),

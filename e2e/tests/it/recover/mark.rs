@@ -63,7 +63,7 @@ async fn claim_in_the_console(fixture: &Fixture, order: &Order) {
             ("accept-restored", accept),
         ];
         let request = http().post(&url).header("origin", &console.url);
-        let response = request.form(&form).send().await.unwrap();
+        let response = crate::console::confirm(request.form(&form)).await;
         assert_eq!(response.status(), status);
         let page = response.text().await.unwrap();
         assert_eq!(page.contains(CHECKBOX), accept.is_empty(), "{page}");
@@ -98,7 +98,10 @@ fn staff_cannot_repeat_lost_work_without_the_override() {
             format!("payment refund {payment} 10.00"),
             format!("payment repaid {payment} 10.00"),
             format!("stock adjust {SKU} -1"),
-            format!("product import {} --yes", counts.display()),
+            format!(
+                "product import {} --yes --counted for-sale",
+                counts.display()
+            ),
         ] {
             assert_refused(&fixture, &line).await;
         }

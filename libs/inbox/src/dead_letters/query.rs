@@ -20,7 +20,7 @@ pub struct DeadLetter {
     pub error: String,
     /// The time at which the message was moved to the dead letters.
     pub parked_at: OffsetDateTime,
-    /// The time of the successful redrive, if there was one.
+    /// The time of the successful redrive or of the discard, if there was one.
     pub redriven_at: Option<OffsetDateTime>,
 }
 
@@ -30,7 +30,7 @@ pub struct Entry {
     /// The time at which the entry was written.
     pub at: OffsetDateTime,
     /// The kind of entry. A redrive writes `REDRIVE`, and then `DONE`, `SKIPPED`, `POISON` or `FAILED`. If the process
-    /// crashed, there is no second entry.
+    /// crashed, there is no second entry. A discard writes `DISCARD`.
     pub entry: String,
     /// The operator or program that requested the redrive.
     pub actor: String,
@@ -99,7 +99,8 @@ pub async fn find(conn: &mut PgConnection, id: i64) -> Result<Option<DeadLetter>
 /// Returns at most `limit` entries of a dead letter's log, the oldest first.
 pub async fn log(conn: &mut PgConnection, id: i64, limit: i64) -> Result<Vec<Entry>, Error> {
     let rows = sqlx::query(
-        "SELECT at, entry, actor, detail FROM dead_letter_log
+        "SELECT at, CASE WHEN entry = 'SKIPPED' AND detail <> '' THEN 'DISCARD' ELSE entry END AS entry, actor, detail
+           FROM dead_letter_log
           WHERE dead_letter_id = $1 ORDER BY seq LIMIT $2",
     )
     .bind(id)

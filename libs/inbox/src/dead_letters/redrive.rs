@@ -1,4 +1,4 @@
-//! Processes a dead letter again.
+//! Processes a dead letter again, or gives it up.
 //!
 //! It is passed to the consumer's handler and not sent to its topic, which belongs to the producer and has
 //! other readers. It keeps its id, so it has its effect once.
@@ -56,6 +56,25 @@ pub async fn redrive<H: Handler>(
     let envelope = read_if_recent(pool, id, age_max).await?;
     log(pool, id, "REDRIVE", action.actor, action.reason).await?;
     log_result(pool, id, action.actor, handler.handle(envelope).await).await
+}
+
+/// Gives dead letter `id` up, so that it no longer counts. Its content stays, and it can still be redriven.
+///
+/// Does nothing if it is closed already, or does not exist.
+pub async fn discard(
+    database: impl PgExecutor<'_>,
+    id: i64,
+    action: OperatorAction<'_>,
+) -> Result<(), Error> {
+    // The log's schema has no entry for it. A redrive's SKIPPED has no detail.
+    let discard = sqlx::query(
+        "WITH closed AS (UPDATE dead_letters SET redriven_at = now() WHERE id = $1 AND redriven_at IS NULL RETURNING id)
+         INSERT INTO dead_letter_log (dead_letter_id, entry, actor, detail)
+         SELECT id, 'SKIPPED', $2, coalesce(nullif($3, ''), 'no reason') FROM closed",
+    );
+    let discard = discard.bind(id).bind(action.actor).bind(action.reason);
+    durable(CRASH_POINT, discard.execute(database)).await?;
+    Ok(())
 }
 
 pub(super) async fn read_if_recent(

@@ -69,11 +69,13 @@ impl App {
         let mut order = orders::lock(&mut tx, id).await?;
         order.check_exchange(self.party(asker, &order))?;
         saga::link_to_placing(&mut tx, &order).await?;
-        let detail = format!("the order was {}", order.state.as_str());
+        let saga_id =
+            (order.state == OrderState::Confirmed).then(|| saga_id.unwrap_or_else(SagaId::new));
+        let of_saga = saga_id.map(|id| format!("; saga {id}")).unwrap_or_default();
+        let detail = format!("the order was {}{of_saga}", order.state.as_str());
         asker.record(&mut tx, "CANCEL_ORDER", id, &detail).await?;
         let mut started = None;
-        if order.state == OrderState::Confirmed {
-            let saga_id = saga_id.unwrap_or_else(SagaId::new);
+        if let Some(saga_id) = saga_id {
             started = Some(self.start_cancel(&mut tx, &order, asker, saga_id).await?);
             // The saga's first step has changed it.
             order = orders::lock(&mut tx, id).await?;

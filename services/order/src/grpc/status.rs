@@ -160,13 +160,16 @@ fn after_sale(refusal: &Refusal) -> Problem {
         Refusal::TooMany { sku, left, .. } => refused(NOT_ENOUGH_LEFT)
             .with("sku", sku)
             .with("left", left.to_string()),
+        Refusal::OtherCase { sku, .. } => {
+            refused(NOT_ENOUGH_LEFT).with("sku", sku).with("left", "0")
+        }
         Refusal::NothingOpen
         | Refusal::UnknownParcel
         | Refusal::NoShippingCosts
         | Refusal::Limit(_) => refused(NOT_ENOUGH_LEFT),
         Refusal::OtherLines => refused(TRACKING_NUMBER_REUSED),
-        Refusal::Amount { share_minor, .. } => of(Code::InvalidArgument, INVALID_REQUEST)
-            .with("share_minor", share_minor.to_string())
+        Refusal::Amount { share, .. } => of(Code::InvalidArgument, INVALID_REQUEST)
+            .with("share_minor", share.minor.to_string())
             .bad_field("amount_minor", refusal.to_string()),
         Refusal::Link { field, rule } => {
             of(Code::InvalidArgument, INVALID_REQUEST).bad_field(*field, format!("must {rule}"))

@@ -12,6 +12,7 @@ pub(crate) mod back_office {
     pub(crate) mod catalogue;
     pub(crate) mod history;
     pub(crate) mod reports;
+    pub(crate) mod unshipped;
     pub(crate) mod webhooks;
 }
 

@@ -9,7 +9,7 @@ pub const AGGREGATES: Aggregates = Aggregates::new(
      UNION ALL SELECT payment_id, recorded_at FROM ledger_entries
      UNION ALL SELECT payment_id, known_at FROM archived_movements",
     "SELECT payment_id FROM payments WHERE next_attempt_at IS NOT NULL
-     UNION ALL SELECT payment_id FROM payments WHERE owed_minor > 0",
+     UNION ALL SELECT payment_id FROM payments WHERE owed_minor > 0 OR pending_outside_minor > 0",
 );
 
 /// The card processor's ids of these payments' intents.

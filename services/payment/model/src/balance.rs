@@ -1,5 +1,4 @@
-//! What the shop may keep of a charge, against what it does keep. The service decides by it, and `tercet recover`
-//! compares it with the order.
+//! What the shop may keep of a charge, against what it does keep. The service decides by it, and the tools explain it.
 
 #![warn(clippy::arithmetic_side_effects)]
 
@@ -9,13 +8,14 @@ pub struct Balance {
     pub captured: i64,
     /// What completed returns have asked for, whatever they got.
     pub returned: i64,
-    /// What was granted beyond that, and must be remembered because no refund or debt shows it any more.
+    /// What other refunds have granted beyond that.
     pub goodwill: i64,
     pub refunded: i64,
-    /// Refunds that no saga has asked for, while they are on their way.
+    /// Refunds that are on their way, and that no saga waits for.
     pub pending: i64,
     /// Without the card processor.
     pub repaid: i64,
+    /// The [`debt`](Self::debt) as it was last published.
     pub owed: i64,
     /// By open disputes.
     pub disputed: i64,
@@ -26,10 +26,27 @@ pub struct Balance {
 }
 
 impl Balance {
+    /// What the customer is owed: all that was granted, less all that has gone back or is on its way. It depends only
+    /// on these sums, so not on the order in which they changed.
+    pub fn debt(self) -> i64 {
+        less(self.unrefunded(), self.charged_back)
+    }
+
+    /// What the customer is owed beside the debt if a lost dispute was about other goods than those that came back.
+    /// Only a person can know that.
+    pub fn unclear(self) -> i64 {
+        let most = self.unrefunded().min(less(self.remaining(), self.pending));
+        less(most, self.debt())
+    }
+
+    /// How much more the customer has got back than they have paid.
+    pub fn overpaid(self) -> i64 {
+        less(self.gone_back(), self.captured)
+    }
+
     /// What the customer has paid and not got back in any way.
     pub fn remaining(self) -> i64 {
-        let back = self.paid_back().saturating_add(self.charged_back);
-        self.captured.saturating_sub(back).max(0)
+        less(self.captured, self.gone_back())
     }
 
     /// What the shop may keep, as the order knows it.
@@ -37,36 +54,41 @@ impl Balance {
         if self.is_undone {
             return 0;
         }
-        self.captured.saturating_sub(self.returned).max(0)
+        less(self.captured, self.returned)
     }
 
-    /// How much less the shop keeps than it may, once the pending refunds have arrived. Those pay a debt first.
+    /// How much less the shop keeps than the order expects, once the debt is paid and the pending refunds have arrived.
     pub fn withdrawn(self) -> i64 {
-        let leaving = self.pending.saturating_sub(self.owed).max(0);
-        let kept = self.kept().saturating_sub(leaving).max(0);
-        self.entitled().saturating_sub(kept).max(0)
+        let leaving = self.pending.saturating_add(self.owed);
+        let kept = less(self.remaining(), leaving.saturating_add(self.disputed));
+        less(self.entitled(), kept)
     }
 
-    /// How much more the shop keeps than it may.
-    pub fn excess(self) -> i64 {
-        let allowed = self.entitled().saturating_sub(self.goodwill).max(0);
-        self.kept().saturating_sub(allowed).max(0)
-    }
-
-    /// All that the shop has granted the customer. It does not fall when a refund fails, when a debt is paid, or when
-    /// a dispute changes. So a payment that has less than it has published has lost something.
+    /// All that the shop has granted the customer. A refund first pays what was granted, and the rest of it is goodwill.
+    /// It does not fall when a refund fails, when a debt is paid, or when a dispute changes. So a payment that has less
+    /// than it has published has lost something.
     pub fn credited(self) -> i64 {
         let promised = self.paid_back().saturating_add(self.owed);
         self.returned.saturating_add(self.goodwill).max(promised)
     }
 
-    fn kept(self) -> i64 {
-        let claimed = self.owed.saturating_add(self.disputed);
-        self.remaining().saturating_sub(claimed).max(0)
+    /// What was granted, and is neither paid back nor on its way.
+    pub fn unrefunded(self) -> i64 {
+        let granted = self.credited().min(self.captured);
+        less(granted, self.paid_back().saturating_add(self.pending))
     }
 
     /// By refunds and repayments.
     pub fn paid_back(self) -> i64 {
         self.refunded.saturating_add(self.repaid)
     }
+
+    fn gone_back(self) -> i64 {
+        self.paid_back().saturating_add(self.charged_back)
+    }
+}
+
+/// Never below zero.
+fn less(amount: i64, other: i64) -> i64 {
+    amount.saturating_sub(other).max(0)
 }

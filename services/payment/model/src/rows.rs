@@ -3,7 +3,7 @@
 use tercet_model::{Stored, When, row};
 use uuid::Uuid;
 
-use crate::{CallFailure, Operation, PartialRefundState, Status};
+use crate::{Balance, CallFailure, Operation, PartialRefundState, Status};
 
 row! {
     /// A payment; read by its id.
@@ -18,9 +18,12 @@ row! {
         pub currency: String,
         pub captured_minor: i64,
         pub refunded_minor: i64,
-        /// Owed to the customer for refunds that failed after they had succeeded.
+        /// See [`Balance`] for these four.
+        pub returned_minor: i64,
+        pub goodwill_minor: i64,
+        pub pending_minor: i64,
         pub owed_minor: i64,
-        /// Why the latest of them failed.
+        /// Why the debt last grew.
         pub refund_failure: Option<String>,
         /// Paid to the customer without the card processor.
         pub repaid_minor: i64,
@@ -42,6 +45,8 @@ impl Stored for Payment {
     const SELECT: &'static str = "
         SELECT payment_id AS id, order_id, status AS state, amount_minor, currency, captured_minor,
                refunded_minor, owed_minor, refund_failure, repaid_minor, disputed_minor,
+               returned_minor, goodwill_minor,
+               pending_outside_minor + (status = 'REFUNDING')::int * delayed_refund_minor AS pending_minor,
                charged_back_minor, version, attempts, ARRAY[updated_at, now()] AS changed,
                CASE WHEN next_attempt_at IS NOT NULL THEN ARRAY[next_attempt_at, now()] END
                    AS next_attempt
@@ -59,11 +64,28 @@ impl Payment {
         self.state().is_some_and(Status::is_open)
     }
 
-    /// What the customer lacks of returns over `returned_minor`: it is neither paid in any way, disputed, nor owed.
+    /// Its amounts, without regard to an undo.
+    pub fn balance(&self) -> Balance {
+        Balance {
+            captured: self.captured_minor,
+            returned: self.returned_minor,
+            goodwill: self.goodwill_minor,
+            refunded: self.refunded_minor,
+            pending: self.pending_minor,
+            repaid: self.repaid_minor,
+            owed: self.owed_minor,
+            disputed: self.disputed_minor,
+            charged_back: self.charged_back_minor,
+            is_undone: false,
+        }
+    }
+
+    /// What the customer lacks of returns over `returned_minor`: it is neither paid in any way, on its way, disputed,
+    /// nor owed.
     pub fn shortfall_minor(&self, returned_minor: i64) -> i64 {
         let paid = self.refunded_minor + self.repaid_minor + self.charged_back_minor;
         let due = returned_minor.min(self.captured_minor);
-        (due - paid - self.disputed_minor - self.owed_minor).max(0)
+        (due - paid - self.pending_minor - self.disputed_minor - self.owed_minor).max(0)
     }
 }
 

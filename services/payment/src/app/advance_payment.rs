@@ -189,7 +189,7 @@ impl<G: Gateway> Worker<G> {
             refund.next_step(&listed.refunds),
             NextStep::Finish | NextStep::Poll
         );
-        if !is_live && (has_others || payment.owed_minor > 0) {
+        if !is_live && (has_others || payment.has_had_debt()) {
             match self.check_refund(attempt, &payment, &intent).await {
                 Ok(checked) => (listed, payment) = checked,
                 Err(result) => return result,

@@ -5,7 +5,7 @@
 
 #![warn(clippy::arithmetic_side_effects, clippy::as_conversions)]
 
-use tercet_payment_model::recovery::MAY_BE_REPAID;
+use tercet_payment_model::{Balance, recovery::MAY_BE_REPAID};
 use time::OffsetDateTime;
 
 use crate::domain::{
@@ -28,15 +28,15 @@ pub(crate) struct Payment {
     pub returned_minor: i64,
     /// The amount of the return whose refund is open. That refund may be smaller.
     pub returning_minor: i64,
-    /// See [`Balance::goodwill`](tercet_payment_model::Balance::goodwill). Only a check changes it.
+    /// See [`Balance::goodwill`].
     pub goodwill_minor: i64,
     /// An operator's open refund, once an attempt has not ended it.
     pub delayed_refund_minor: i64,
     /// The pending refunds that the latest check has found, and that no worker is making.
     pub pending_outside_minor: i64,
-    /// The amount owed to the customer for refunds that failed, or that a reversed dispute had replaced.
+    /// See [`Balance::debt`]. Only [`settle`](Self::settle) changes it.
     pub owed_minor: i64,
-    /// Why the latest of them failed.
+    /// Why the debt last grew. It stays when the debt has ended.
     pub refund_failure: Option<Reason>,
     /// The amount that an operator paid the customer without the processor.
     pub repaid_minor: i64,
@@ -84,6 +84,8 @@ pub(crate) enum RefundRejected {
     InProgress,
     #[error("at most {remaining} can be refunded")]
     TooLarge { remaining: tercet_money::Money },
+    #[error("the customer is owed {owed}: pending refunds and lost disputes count as paid")]
+    BeyondDebt { owed: tercet_money::Money },
 }
 
 /// The effect of an undo.
@@ -227,13 +229,26 @@ impl Payment {
         refund.amount.minor()
             > match refund.origin {
                 Origin::Undo | Origin::Cancel => self.saga_refund_minor(),
-                Origin::Operator | Origin::Return => self.net_paid_minor(),
+                Origin::Return => self.returnable_minor(self.share_of(refund)),
+                Origin::Operator if refund.is_for_debt => {
+                    let pending = self.pending_outside_minor;
+                    Balance {
+                        pending,
+                        ..self.balance()
+                    }
+                    .debt()
+                }
+                Origin::Operator => self.net_paid_minor(),
             }
     }
 
     /// The undo has had its outcome, and must not get a second one. The shop stays entitled to nothing.
     pub(super) fn forget_undo(&mut self) {
         if self.must_be_undone() {
+            self.goodwill_minor = self
+                .goodwill_minor
+                .saturating_sub(self.balance().entitled())
+                .max(0);
             self.returned_minor = self.captured_minor;
         }
         self.undo = None;
@@ -241,12 +256,21 @@ impl Payment {
         self.is_reopened = false;
     }
 
-    /// The customer got `minor` for failed refunds. Returns the event if that ends the debt.
-    pub(super) fn reduce_owed(&mut self, minor: i64) -> Option<EventKind> {
-        let before = self.owed_minor;
-        self.owed_minor = before.saturating_sub(minor).clamp(0, self.net_paid_minor());
-        let is_resolved = before > 0 && self.owed_minor == 0;
-        is_resolved.then_some(EventKind::FailedRefundResolved { repaid: None })
+    /// Whether an operator's refund is the payment of a debt. It may then not be larger, unless that `is_intended`.
+    pub(crate) fn is_for_debt(
+        &self,
+        amount: Money,
+        is_intended: bool,
+    ) -> Result<bool, RefundRejected> {
+        let owed = tercet_money::Money {
+            minor: self.balance().debt(),
+            currency: self.amount.currency(),
+        };
+        let is_for_debt = self.has_had_debt() && !is_intended;
+        if is_for_debt && amount.minor() > owed.minor {
+            return Err(RefundRejected::BeyondDebt { owed });
+        }
+        Ok(is_for_debt)
     }
 
     /// Starts an operator's refund of a part or of the remainder.
@@ -283,8 +307,8 @@ impl Payment {
             // REFUNDING: an operator's refund is in progress, and the remainder follows.
             Status::Charging | Status::OutcomeUnknown | Status::Refunding => Undo::Wait(after),
             Status::Charged if self.saga_refund_minor() == 0 => {
-                let outcome = after.undo_outcome();
-                Undo::Done(after.with_events(outcome))
+                let events = [after.undo_outcome(), after.settle(None)];
+                Undo::Done(after.with_events(events.into_iter().flatten()))
             }
             Status::Charged => {
                 after.status = Status::Refunding;
@@ -309,13 +333,10 @@ impl Payment {
         }
         let amount = refund.amount;
         let mut after = self.clone();
-        after.refunded_minor = self.refunded_minor.saturating_add(amount.minor());
         after.delayed_refund_minor = 0;
-        after.status = after.status_without_refund();
         let is_by_operator = refund.origin == Origin::Operator;
-        // A saga's refund is for the remainder when it began, without a refund that has failed since.
-        let resolved = after.reduce_owed(if is_by_operator { amount.minor() } else { 0 });
-        let mut events = Vec::from_iter(resolved);
+        let mut events = Vec::from_iter(after.count_refund(amount, is_by_operator));
+        after.status = after.status_without_refund();
         match after.undo_outcome() {
             Some(_) if !is_by_operator => {
                 let changed = true;
@@ -326,19 +347,40 @@ impl Payment {
                 events.extend(outcome);
             }
         }
+        events.extend(after.settle(None));
         Some(after.with_events(events))
+    }
+
+    /// Adds a refund that is not a return's. A saga's pays no debt: it is for the remainder when it began, without a
+    /// refund that has failed since.
+    pub(super) fn count_refund(&mut self, amount: Money, pays_debt: bool) -> Option<EventKind> {
+        self.pay_back(|after| {
+            after.refunded_minor = after.refunded_minor.saturating_add(amount.minor());
+            if !pays_debt {
+                let room = after.captured_minor.saturating_sub(after.returned_minor);
+                let goodwill = after.goodwill_minor.saturating_add(amount.minor());
+                after.goodwill_minor = goodwill.min(room).max(after.goodwill_minor);
+            }
+        })
     }
 
     /// Ends the open refund without an effect. A waiting undo continues with the remainder, if there is one.
     #[must_use]
     pub(crate) fn drop_refund(&self) -> Option<PaymentDecision> {
+        self.end_refund(None)
+    }
+
+    /// `reason`: why the debt may grow.
+    fn end_refund(&self, reason: Option<Reason>) -> Option<PaymentDecision> {
         (self.status == Status::Refunding).then(|| {
             let mut after = self.clone();
             after.delayed_refund_minor = 0;
-            after.status = self.status_without_refund();
+            let debt = after.settle(reason);
+            after.status = after.status_without_refund();
             let outcome = after.undo_outcome();
             let ended = (self.delayed_refund_minor > 0).then(|| after.pending_changed());
-            after.with_events(outcome.into_iter().chain(ended))
+            let events = [outcome, ended, debt, after.settle(None)];
+            after.with_events(events.into_iter().flatten())
         })
     }
 
@@ -375,7 +417,7 @@ impl Payment {
     }
 
     /// Applies the processor's refusal of `refund`. The undo of a charge is retried; for the others the
-    /// refusal is final, and the money stays. But if the card takes no refund, a saga's ends with a debt, as if it had
+    /// refusal is final, and the money stays. But if the card takes no refund, it ends with a debt, as if it had
     /// succeeded and then failed.
     #[must_use]
     pub(crate) fn refuse_refund(&self, refund: &Refund, reason: Reason) -> Option<PaymentDecision> {
@@ -385,14 +427,22 @@ impl Payment {
         let mut after = self.clone();
         Some(match refund.origin {
             Origin::Undo | Origin::Cancel if reason.as_str() == REFUND_FAILED => {
-                let rest = self.net_paid_minor().saturating_sub(self.owed_minor);
-                let debt = after.owe(rest, reason);
                 after.status = match self.net_paid_minor() {
                     0 => Status::Refunded,
                     _ => Status::Charged,
                 };
                 let outcome = after.undo_outcome();
+                let debt = after.settle(Some(reason));
                 after.with_events(outcome.into_iter().chain(debt))
+            }
+            Origin::Operator if reason.as_str() == REFUND_FAILED => {
+                let promised = self
+                    .balance()
+                    .paid_back()
+                    .saturating_add(refund.amount.minor());
+                let goodwill = promised.saturating_sub(self.returned_minor);
+                after.goodwill_minor = self.goodwill_minor.max(goodwill);
+                return after.end_refund(Some(reason));
             }
             Origin::Undo => after.report(reason, |reason| EventKind::RefundRefused {
                 reason,

@@ -17,6 +17,8 @@ pub(crate) struct Refund {
     pub id: RefundId,
     pub amount: Money,
     pub origin: Origin,
+    /// An operator's, which must not exceed the debt.
+    pub is_for_debt: bool,
     pub key_number: i32,
     /// The processor may have forgotten this key, or will soon.
     pub key_is_old: bool,
@@ -169,6 +171,7 @@ mod tests {
             id: Uuid::from_u128(7).into(),
             amount: Money::new(100, Currency::parse("EUR").unwrap()).unwrap(),
             origin: Origin::Undo,
+            is_for_debt: false,
             key_number,
             key_is_old,
         }

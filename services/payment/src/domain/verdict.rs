@@ -247,7 +247,8 @@ impl<'a> Verdict<'a> {
         let is_delayed = matches!(self.work, Work::RetryAfter(_));
         if is_delayed && refund.origin == Origin::Operator && payment.delayed_refund_minor == 0 {
             payment.delayed_refund_minor = refund.amount.minor();
-            let counted = payment.clone().with_events([payment.pending_changed()]);
+            let events = [Some(payment.pending_changed()), payment.settle(None)];
+            let counted = payment.clone().with_events(events.into_iter().flatten());
             self.decision.payment = counted.payment;
             self.decision.events.extend(counted.events);
         }

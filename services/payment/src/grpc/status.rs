@@ -20,6 +20,7 @@ const PAYMENT_NOT_FOUND: Reason = Reason::new("PAYMENT_NOT_FOUND");
 const PAYMENT_ID_REUSED: Reason = Reason::new("PAYMENT_ID_REUSED");
 const PAYMENT_STATE: Reason = Reason::new("PAYMENT_STATE");
 const RECOVERY_PENDING: Reason = Reason::new("RECOVERY_PENDING");
+const REFUND_BEYOND_DEBT: Reason = Reason::new("REFUND_BEYOND_DEBT");
 const REFUND_IN_PROGRESS: Reason = Reason::new("REFUND_IN_PROGRESS");
 const REFUND_ID_REUSED: Reason = Reason::new("REFUND_ID_REUSED");
 const REFUND_TOO_LARGE: Reason = Reason::new("REFUND_TOO_LARGE");
@@ -83,6 +84,11 @@ fn problem(error: &Error) -> Problem {
             "payment",
             "the customer is not owed this amount",
         ),
+        Error::RefundRejected(RefundRejected::BeyondDebt { owed }) => {
+            refused(REFUND_BEYOND_DEBT, error)
+                .with("owed_minor", owed.minor.to_string())
+                .precondition("AMOUNT", "payment", "the amount is larger than the debt")
+        }
         Error::RefundRejected(RefundRejected::TooLarge { remaining }) => {
             refused(REFUND_TOO_LARGE, error)
                 .with("left_minor", remaining.minor.to_string())

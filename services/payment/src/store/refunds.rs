@@ -90,6 +90,13 @@ pub(crate) async fn insert_all(
     Ok(())
 }
 
+/// Records that an operator's refund must not exceed the debt.
+pub(crate) async fn mark_for_debt(conn: &mut PgConnection, id: RefundId) -> Result<(), StoreError> {
+    let mark = sqlx::query("UPDATE refunds SET is_for_debt = true WHERE refund_id = $1");
+    mark.bind(id.uuid()).execute(conn).await?;
+    Ok(())
+}
+
 /// Opens the refund of a return, and stores its command. One that was too large is opened again, under its next key.
 pub(crate) async fn open_for_return(
     conn: &mut PgConnection,
@@ -129,7 +136,7 @@ pub(crate) async fn find_open(
     payment_id: PaymentId,
 ) -> Result<Option<Refund>, StoreError> {
     let row = sqlx::query(
-        "SELECT refund_id, refunds.amount_minor, currency, origin, key_number,
+        "SELECT refund_id, refunds.amount_minor, currency, origin, key_number, is_for_debt,
                 refund_id = return_saga_id IS TRUE AS is_return,
                 key_since < now() - interval '23 hours' AS key_is_old
            FROM refunds JOIN payments USING (payment_id)
@@ -149,6 +156,7 @@ pub(crate) async fn find_open(
             "PERSON" => Origin::Operator,
             _ => Origin::Undo,
         },
+        is_for_debt: row.try_get("is_for_debt")?,
         key_number: row.try_get("key_number")?,
         key_is_old: row.try_get("key_is_old")?,
     }))

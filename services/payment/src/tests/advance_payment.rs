@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::fixture::{ClosedPort, Fixture, Saga};
+use crate::store::payments::{Lease, claim_due};
 
 #[tokio::test]
 async fn charge_with_a_lost_answer_is_captured_once() {
@@ -76,6 +77,28 @@ async fn payment_of_a_dead_worker_is_claimed_after_its_lease() {
     let _app = fixture.run(other);
     fixture.wait_for(saga, "CHARGED").await;
     fixture.assert_charged_once(saga).await;
+}
+
+#[tokio::test]
+async fn takeovers_of_a_lost_lease_back_off() {
+    let fixture = Fixture::new().await;
+    let saga = Saga::new();
+    saga.send_charge(&fixture.instance("slow").app, "pm_card_visa")
+        .await;
+    let lease = Lease {
+        owner: "slow too".to_owned(),
+        length: Duration::from_mins(1),
+    };
+    let mut conn = fixture.service_pool.acquire().await.unwrap();
+    let mut claims = 0;
+    for _ in 0..16 {
+        let pass_one_lease = "UPDATE payments
+            SET lease_until = least(lease_until - interval '1 minute', now()), next_attempt_at = next_attempt_at - interval '1 minute'
+          WHERE payment_id = $1";
+        fixture.execute(pass_one_lease, saga).await;
+        claims += claim_due(&mut conn, &lease, None, 1).await.unwrap().len();
+    }
+    assert_eq!(claims, 6, "after 1, 2, 4, 7, 11 and 16 leases");
 }
 
 #[tokio::test]

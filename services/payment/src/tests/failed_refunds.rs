@@ -89,6 +89,7 @@ async fn repayment_resolves_a_failed_refund_once() {
     let app = &scene.instance.app;
     let repay = |minor| {
         app.save_repayment(RecordRepayment {
+            is_beyond_debt: false,
             payment_id: scene.saga.payment.into(),
             amount: eur(minor),
             action: partial_refund(scene.saga, 1).action,

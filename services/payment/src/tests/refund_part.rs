@@ -12,6 +12,7 @@ use crate::{
 
 pub(crate) fn partial_refund(saga: Saga, minor: i64) -> RefundPart {
     RefundPart {
+        is_beyond_debt: false,
         id: RefundId::new(),
         payment_id: saga.payment.into(),
         amount: eur(minor),

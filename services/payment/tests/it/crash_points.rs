@@ -218,6 +218,7 @@ async fn partial_refund_with_crash_at(point: &str) {
     service.charge(saga, "pm_card_visa").await;
     service.wait_for(saga, State::Charged).await;
     let part = RefundPartRequest {
+        beyond_debt: false,
         refund_id: Uuid::now_v7().to_string(),
         payment_id: saga.payment.to_string(),
         amount_minor: 680,

@@ -97,7 +97,8 @@ pub(crate) async fn audit_log(
                     event_id::text, reason, coalesce(left(last_error, 500), '')
                FROM outbox_decisions
               UNION ALL ({})) AS log (at, actor, action, target, reason, detail)
-          WHERE ($1::timestamptz IS NULL OR at < $1) AND $2 IN ('', target) AND $3 IN ('', actor)
+          WHERE ($1::timestamptz IS NULL OR at < $1) AND $3 IN ('', actor)
+            AND ($2 IN ('', target) OR strpos(target || detail, $5::uuid::text) > 0)
           ORDER BY at DESC FETCH FIRST $4 ROWS WITH TIES",
         queries.audit_log
     );

@@ -8,7 +8,7 @@ use crate::view::AuditEntryView;
 
 #[derive(Debug, Args)]
 pub struct AuditLog {
-    /// Only entries about this order, payment, SKU, dead letter, event or bulk job
+    /// Only entries that show this id or SKU
     #[arg(long, value_name = "ID")]
     target: Option<String>,
     /// Only entries of this operator

@@ -3,21 +3,21 @@
 use clap::Args;
 use tercet_contracts::order::v1::{self as pb, order::State};
 
-use crate::{call, failure::Failure, remote::Remote};
+use crate::{call, failure::Failure, remote::Remote, settings::parse_name};
 
 #[derive(Debug, Clone, Args)]
 pub struct OrderFilter {
     /// Only this customer's
-    #[arg(long, value_name = "ID")]
+    #[arg(long, value_name = "ID", value_parser = parse_name)]
     customer: Option<String>,
     /// Only orders in this state; not for customers
     #[arg(long, value_parser = Self::STATES, ignore_case = true)]
     state: Option<String>,
     /// Only those with this number of the shop
-    #[arg(long, value_name = "TEXT")]
+    #[arg(long, value_name = "TEXT", value_parser = parse_name)]
     reference: Option<String>,
     /// Only those with this customer, reference, tracking number or title in the console, in any case; not for customers
-    #[arg(long, value_name = "TEXT", conflicts_with = "reference")]
+    #[arg(long, value_name = "TEXT", conflicts_with = "reference", value_parser = parse_name)]
     search: Option<String>,
 }
 

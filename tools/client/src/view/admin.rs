@@ -109,7 +109,10 @@ impl Record for AuditEntryView {
             (clock(self.time.as_deref()), Tone::Dim),
             (self.actor.clone(), Tone::Plain),
             (action_name(&self.action), Tone::Plain),
-            (self.reason.clone(), Tone::Plain),
+            (
+                [&*self.reason, &self.detail].join("\n").trim().to_owned(),
+                Tone::Plain,
+            ),
         ]
     }
 }

@@ -25,7 +25,7 @@ view! {
         error: String,
         /// When it was moved to the dead letters.
         park_time: Option<String> = timestamp(letter.park_time),
-        /// When it was handled after all.
+        /// When it was handled after all, or discarded.
         redrive_time: Option<String> = timestamp(letter.redrive_time),
     }
 }

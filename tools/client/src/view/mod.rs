@@ -23,6 +23,7 @@ pub use dead_letter::{DeadLetterLogView, DeadLetterView, WholeDeadLetterView};
 pub use order::{CancelView, LineView, MissingView, OrderView, ProductView, WaitingOrderView};
 pub use payment::{
     DisputeView, FailedRefundView, GatewayCallView, PaymentDetails, PaymentView, RefundView,
+    debt_cause,
 };
 pub use processor::{DisputeDetailsView, PendingRefundView, ProcessorView, WholePaymentView};
 pub(crate) use saga::draw_timeline;

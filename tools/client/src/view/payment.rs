@@ -14,8 +14,13 @@ view! {
         currency: String,
         captured_minor: i64,
         refunded_minor: i64,
-        /// Owed to the customer after failed refunds.
+        /// Granted to the customer, and neither paid back nor on its way.
         owed_minor: i64,
+        pending_refund_minor: i64,
+        /// Owed as well if a lost dispute was about other goods than those that came back.
+        unclear_minor: i64,
+        /// What the customer has got back beyond what they have paid.
+        overpaid_minor: i64,
         refund_failure_reason: String,
         repaid_minor: i64,
         disputed_minor: i64,
@@ -28,7 +33,42 @@ view! {
     }
 }
 
+/// Why a payment with this `refund_failure_reason` has a debt.
+pub fn debt_cause(reason: &str) -> String {
+    let cause = match reason {
+        "DISPUTE_WON_LATE" => "the bank has reversed a lost dispute that stood for a refund",
+        "CHARGE_DISPUTED" => "the card processor refuses a refund after a lost dispute",
+        "FAILED_BEFORE_RESTORE" => "a debt is older than a restore",
+        _ => "a refund failed",
+    };
+    format!("{cause} ({reason})")
+}
+
 impl PaymentView {
+    /// What a person must decide or know about its money, in sentences without their full stop.
+    pub fn notices(&self) -> Vec<String> {
+        let sum = |minor| money(minor, &self.currency);
+        let mut notices = Vec::new();
+        if self.owed_minor > 0 {
+            let (cause, owed) = (
+                debt_cause(&self.refund_failure_reason),
+                sum(self.owed_minor),
+            );
+            notices.push(format!("{cause}: the customer waits for {owed}"));
+        }
+        if self.unclear_minor > 0 {
+            let unclear = sum(self.unclear_minor);
+            notices.push(format!("a lost dispute counts as a refund of {unclear}: if it was about other goods, the customer still lacks that"));
+        }
+        if self.overpaid_minor > 0 {
+            notices.push(format!(
+                "the customer has got back {} more than they have paid",
+                sum(self.overpaid_minor)
+            ));
+        }
+        notices
+    }
+
     /// [`state`](Self#structfield.state) as the API's enum.
     pub fn payment_state(&self) -> pb::payment::State {
         pb::payment::State::from_str_name(&format!("STATE_{}", self.state)).unwrap_or_default()
@@ -90,12 +130,16 @@ impl PaymentDetails {
     pub fn draw_rest(&self, style: TextStyle) -> String {
         let it = &self.payment;
         let sum = |minor| money(minor, &it.currency);
-        let mut lines = Vec::new();
-        if it.owed_minor > 0 {
-            let (reason, owed) = (&it.refund_failure_reason, sum(it.owed_minor));
-            lines.push(style.bad(&format!(
-                "a refund failed ({reason}): the customer waits for {owed}"
-            )));
+        let mut lines: Vec<_> = it
+            .notices()
+            .iter()
+            .map(|notice| style.bad(notice))
+            .collect();
+        if it.pending_refund_minor > 0 {
+            lines.push(format!(
+                "{} on its way to the customer",
+                sum(it.pending_refund_minor)
+            ));
         }
         if it.repaid_minor > 0 {
             lines.push(format!(

@@ -14,6 +14,9 @@ view! {
         reserved: i64,
         /// The quantity that can be ordered.
         available: i64,
+        /// Sold and not yet shipped, so not on hand. Unknown without order-service.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        unshipped: Option<i64> = None,
         /// Of a hot SKU: how many shards it has.
         #[serde(skip_serializing_if = "Option::is_none")]
         shards: Option<i32> = (stock.shards > 0).then_some(stock.shards),
@@ -21,8 +24,14 @@ view! {
 }
 
 impl Record for StockView {
-    const HEADINGS: &'static [&'static str] =
-        &["SKU", "ON HAND", "RESERVED", "AVAILABLE", "SHARDS"];
+    const HEADINGS: &'static [&'static str] = &[
+        "SKU",
+        "ON HAND",
+        "RESERVED",
+        "AVAILABLE",
+        "UNSHIPPED",
+        "SHARDS",
+    ];
     const EMPTY: &'static str = "no stock: tercet stock adjust SKU +10 --reason \"delivery\"";
 
     fn cells(&self) -> Vec<(String, Tone)> {
@@ -32,6 +41,10 @@ impl Record for StockView {
             number(self.on_hand.to_string()),
             number(self.reserved.to_string()),
             number(self.available.to_string()),
+            number(
+                self.unshipped
+                    .map_or("?".to_owned(), |units| units.to_string()),
+            ),
             number(self.shards.map(|it| it.to_string()).unwrap_or_default()),
         ]
     }

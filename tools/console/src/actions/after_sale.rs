@@ -2,23 +2,29 @@
 
 use tercet_client::{
     after_sale::{
-        ParcelOptions, ReturnAmount, ReturnOptions, confirmed_replacement, parse_units, replacement,
+        ParcelOptions, ReturnAmount, ReturnOptions, is_replacement_confirmed, is_return_completed,
+        parse_units, replacement,
     },
     call,
     failure::Failure,
     remote::{required, with_operator},
     send,
-    view::{OrderView, money, state},
+    view::{OrderView, ReturnView, money, state},
 };
 use tercet_contracts::order::v1 as pb;
 use tercet_order_model::domain::is_same_tracking_number;
 use tonic::Request;
 
-use super::{Form, Plan};
-use crate::{command::Command, pages::orders, visit::number, wording};
+use super::{Form, Outcome, Plan, plan::Target};
+use crate::{
+    command::Command,
+    pages::{optional, orders, payments},
+    visit::number,
+    wording,
+};
 
 /// The start of the name of a line's number field. Its SKU follows.
-const UNITS: &str = "units.";
+pub(super) const UNITS: &str = "units.";
 const REMEDY: &str = "Go back to the order, and replace it with something else. Or refund the customer: take a return, \
                       or refund the payment if the goods were already taken back with the amount 0.";
 
@@ -32,17 +38,19 @@ pub(super) async fn claim<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
         ..Default::default()
     };
     let request = signed(form, remote.request(message));
-    let call = async move { send!(remote, order_service.claim_order, request).await };
+    let call = async move {
+        send!(remote, order_service.claim_order, request)
+            .await
+            .map(|_| Outcome::Done)
+    };
     let effect = "Takes the order for packing. It can no longer be cancelled.";
     let command = Command::new("order claim").argument(form.id);
-    let mut plan = plan_for(&order, ("Claim the order", effect), command, call);
+    let mut plan = plan_for(form, &order, ("Claim the order", effect), command, call);
     plan.facts
         .push(("To ship", wording::goods(&order, &order.open)));
     plan.needs_reason = accept_withdrawn;
     if accept_withdrawn {
         plan.command = plan.command.flag("accept-withdrawn");
-        // The operator accepts the amount that the preview has shown, and no other.
-        plan.seen = order.withdrawn_minor.to_string();
     }
     if order.withdrawn_minor > 0 {
         plan.warning = Some(format!(
@@ -62,13 +70,17 @@ pub(super) async fn release<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure>
             ..Default::default()
         }),
     );
-    let call = async move { send!(remote, order_service.release_claim, request).await };
+    let call = async move {
+        send!(remote, order_service.release_claim, request)
+            .await
+            .map(|_| Outcome::Done)
+    };
     let effect = "What is not shipped waits for the warehouse again, and any packer can claim it.";
     let command = Command::new("order release").argument(form.id);
     let order = orders::fetch(form.visit, form.id).await?;
     Ok(Plan {
         needs_reason: false,
-        ..plan_for(&order, ("Give the claim back", effect), command, call)
+        ..plan_for(form, &order, ("Give the claim back", effect), command, call)
     })
 }
 
@@ -77,7 +89,7 @@ pub(super) async fn ship<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     // Without lines, the service would take all that is left.
     if lines.is_empty() && !form.visit.get("by-line").is_empty() {
         return Err(Failure::usage(
-            "the parcel is empty: go back, and enter how many units it has",
+            "the parcel is empty: enter how many units it has",
         ));
     }
     let order = orders::fetch(form.visit, form.id).await?;
@@ -89,19 +101,29 @@ pub(super) async fn ship<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     if !form.visit.get("further").is_empty() && message.replaces_tracking_number.is_empty() {
         (message.extra, command) = (true, command.flag("extra"));
     }
-    let is_known = order
-        .shipments
+    let units = message
+        .lines
         .iter()
-        .any(|parcel| is_same_tracking_number(&parcel.tracking_number, &message.tracking_number));
+        .map(|line| (line.sku.clone(), line.quantity));
+    let (units, number) = (units.collect(), &message.tracking_number);
+    let is_known = order.shipments.iter().any(|parcel| {
+        is_same_tracking_number(&parcel.tracking_number, number)
+            && (!number.is_empty() || parcel.lines == units)
+    });
+    let is_second =
+        is_known && number.is_empty() && message.state() == pb::shipment::State::InTransit;
     let (effect, content) = if message.extra || !message.replaces_tracking_number.is_empty() {
         (
             "Records a further parcel, which takes none of the units that are left.",
             String::new(),
         )
+    } else if is_known {
+        (
+            "Records the parcel's new state.",
+            goods(&order, &message.lines),
+        )
     } else if !message.lines.is_empty() {
         ("Records the parcel.", goods(&order, &message.lines))
-    } else if is_known {
-        ("Records the parcel's new state.", String::new())
     } else {
         (
             "Records a parcel with all that is left.",
@@ -118,11 +140,18 @@ pub(super) async fn ship<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
         ),
     ];
     let request = signed(form, remote.request(message));
-    let call = async move { send!(remote, order_service.report_shipment, request).await };
+    let call = async move {
+        send!(remote, order_service.report_shipment, request)
+            .await
+            .map(|_| Outcome::Done)
+    };
     let effect = format!("{effect} This cannot be undone.");
-    let mut plan = plan_for(&order, ("Report the parcel", &effect), command, call);
+    let mut plan = plan_for(form, &order, ("Report the parcel", &effect), command, call);
     plan.facts.splice(..0, facts);
     plan.needs_reason = false;
+    plan.refusal = is_second.then_some(
+        "A parcel with these goods and without a tracking number is reported already. A second one needs a tracking number.",
+    );
     Ok(plan)
 }
 
@@ -135,22 +164,18 @@ pub(super) async fn take_back<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failur
         .request(form.id.to_owned(), lines);
     if message.lines.is_empty() && !message.refund_shipping {
         return Err(Failure::usage(
-            "the return is empty: go back, and enter how many units come back",
+            "the return is empty: enter how many units come back",
         ));
     }
     let amount = form.visit.options::<ReturnAmount>(&mut command)?;
     message.amount_minor = amount.minor(remote, form.id).await?;
     let mut quote = message.clone();
     quote.validate_only = true;
-    let amount = match call!(remote, order_service.return_lines, quote).await {
-        Ok(quote) => money(
-            required(quote.order_return, "return")?.amount_minor,
-            &order.currency,
-        ),
-        Err(failure) if form.request_id.is_empty() => return Err(failure),
-        // The form may be sent a second time, and then its key decides.
-        Err(_) => "the amount that was shown".to_owned(),
-    };
+    let quote = call!(remote, order_service.return_lines, quote).await?;
+    let amount = money(
+        required(quote.order_return, "return")?.amount_minor,
+        &order.currency,
+    );
     let effect = format!(
         "Refunds {amount}, or what is left of the charge if that is less. This cannot be undone."
     );
@@ -177,13 +202,68 @@ pub(super) async fn take_back<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failur
             if_set(message.refund_shipping, "included"),
         ),
     ];
-    let call = async move {
-        let request = signed(form, remote.keyed(message, &form.request_id)?);
-        send!(remote, order_service.return_lines, request).await
-    };
-    let mut plan = plan_for(&order, ("Take the return", &effect), command, call);
+    let mut plan = plan_for(
+        form,
+        &order,
+        ("Take the return", &effect),
+        command,
+        send_return(form, message),
+    );
     plan.facts.splice(..0, facts);
+    add_earlier_refunds(form, &order, &mut plan).await?;
     Ok(plan)
+}
+
+/// Also waits a moment for the return's end.
+pub(super) async fn send_return(
+    form: &Form<'_>,
+    message: pb::ReturnLinesRequest,
+) -> Result<Outcome, Failure> {
+    let (remote, message) = (&form.visit.remotes.order, &message);
+    let has_ended = move || async move {
+        let request = signed(form, remote.keyed(message.clone(), &form.key)?);
+        let answer = send!(remote, order_service.return_lines, request).await?;
+        is_return_completed(&ReturnView::from(required(answer.order_return, "return")?))
+    };
+    has_ended().await?;
+    Outcome::follow(has_ended).await
+}
+
+/// The payment knows them before the order does.
+async fn add_earlier_refunds(
+    form: &Form<'_>,
+    order: &OrderView,
+    plan: &mut Plan<'_>,
+) -> Result<(), Failure> {
+    let Some(details) = optional(payments::fetch(form.visit, &order.payment_id).await)? else {
+        return Ok(());
+    };
+    let (payment, sum) = (&details.payment, |minor| money(minor, &order.currency));
+    let gone = payment.refunded_minor
+        + payment.repaid_minor
+        + payment.pending_refund_minor
+        + payment.charged_back_minor;
+    let by_returns: i64 = order
+        .returns
+        .iter()
+        .map(|taken| taken.refunded_minor + taken.owed_minor)
+        .sum();
+    plan.facts.push((
+        "Left of the charge",
+        sum((payment.captured_minor - gone - payment.owed_minor).max(0)),
+    ));
+    if gone > by_returns {
+        let effect = if payment.charged_back_minor > 0 {
+            "A lost dispute counts as this refund, so the customer gets only what exceeds it."
+        } else {
+            "If that was for these goods, enter a lower amount."
+        };
+        plan.warning = Some(format!(
+            "The customer has already got {} back without a return. {effect}",
+            sum(gone - by_returns)
+        ));
+    }
+    Ok(())
 }
 
 pub(super) async fn replace<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
@@ -193,34 +273,39 @@ pub(super) async fn replace<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure>
     let message = replacement(&order, lines);
     let mut quote = message.clone();
     quote.validate_only = true;
-    let effect = match call!(remote, order_service.place_order, quote).await {
-        Ok(quote) => format!(
-            "Places a free order of {} for the same customer. It takes stock, and waits for the warehouse. \
-             For an exchange, send the replacement first, then take the old goods back in exchange for it, with the amount 0.",
-            wording::all_goods(&OrderView::of(quote.order)?)
-        ),
-        Err(failure) if form.request_id.is_empty() => return Err(failure),
-        // The form may be sent a second time, and then its key decides.
-        Err(_) => String::new(),
-    };
+    let quote = call!(remote, order_service.place_order, quote).await?;
+    let effect = format!(
+        "Places a free order of {} for the same customer. It takes stock, and waits for the warehouse. \
+         For an exchange, send the replacement first, then take the old goods back in exchange for it, with the amount 0.",
+        wording::all_goods(&OrderView::of(quote.order)?)
+    );
     let call = async move {
-        let request = signed(form, remote.keyed(message, &form.request_id)?);
-        let placed = send!(remote, order_service.place_order, request).await;
-        confirmed_replacement(remote, placed, REMEDY).await
+        let request = signed(form, remote.keyed(message, &form.key)?);
+        let placed = send!(remote, order_service.place_order, request).await?;
+        let id = &OrderView::of(placed.order)?.order_id;
+        Outcome::follow(move || async move {
+            is_replacement_confirmed(&orders::fetch(form.visit, id).await?, REMEDY)
+        })
+        .await
     };
-    Ok(Plan {
-        // The new order has no id yet, and this list begins with the newest.
-        back: "/orders".to_owned(),
-        ..plan_for(&order, ("Send the replacement", &effect), command, call)
-    })
+    Ok(plan_for(
+        form,
+        &order,
+        ("Send the replacement", &effect),
+        command,
+        call,
+    ))
 }
 
-fn signed<T>(form: &Form<'_>, request: Request<T>) -> Request<T> {
+pub(super) fn signed<T>(form: &Form<'_>, request: Request<T>) -> Request<T> {
     with_operator(request, &form.actor, &form.reason)
 }
 
 /// From the form's number fields, and from a value such as `MUG=1 TEA=2`.
-fn lines(form: &Form<'_>, name: &'static str) -> Result<(Command, Vec<pb::Units>), Failure> {
+pub(super) fn lines(
+    form: &Form<'_>,
+    name: &'static str,
+) -> Result<(Command, Vec<pb::Units>), Failure> {
     let words = form.value.split(',').flat_map(str::split_whitespace);
     let mut words: Vec<String> = words.map(str::to_owned).collect();
     for (field, count) in &form.visit.parameters {
@@ -238,23 +323,41 @@ fn lines(form: &Form<'_>, name: &'static str) -> Result<(Command, Vec<pb::Units>
     Ok((command, lines.map_err(Failure::usage)?))
 }
 
-fn goods(order: &OrderView, lines: &[pb::Units]) -> String {
+pub(super) fn goods(order: &OrderView, lines: &[pb::Units]) -> String {
     wording::goods(order, lines.iter().map(|it| (&it.sku, &it.quantity)))
 }
 
-fn plan_for<'a, T>(
+/// The facts have all that a program or a colleague can change of the order's goods.
+pub(super) fn plan_for<'a>(
+    form: &'a Form<'a>,
     order: &OrderView,
     (title, effect): (&'static str, &str),
     command: Command,
-    call: impl Future<Output = Result<T, Failure>> + Send + 'a,
+    call: impl Future<Output = Result<Outcome, Failure>> + Send + 'a,
 ) -> Plan<'a> {
-    Plan {
-        effect: effect.to_owned(),
-        facts: vec![
-            ("Order", wording::name(order)),
-            ("Customer", order.customer_id.clone()),
-            ("Total", money(order.total_minor, &order.currency)),
-        ],
-        ..Plan::new(title, command, format!("/orders/{}", order.order_id), call)
-    }
+    let target = Target::Logged(&form.visit.remotes.order, order.order_id.clone());
+    let mut plan = Plan::followed(
+        title,
+        command,
+        (target, format!("/orders/{}", order.order_id)),
+        call,
+    );
+    let replacements = Some(order.replacement_order_ids.len()).filter(|count| *count > 0);
+    effect.clone_into(&mut plan.effect);
+    plan.facts = vec![
+        ("Order", wording::name(order)),
+        ("Customer", order.customer_id.clone()),
+        ("Total", money(order.total_minor, &order.currency)),
+        ("State", order.state.clone()),
+        ("Shipped so far", wording::goods(order, &order.shipped)),
+        ("Returned so far", wording::goods(order, &order.returned)),
+        (
+            "Replacements so far",
+            replacements
+                .map(|count| count.to_string())
+                .unwrap_or_default(),
+        ),
+    ];
+    plan.state = order.claimed.to_string();
+    plan
 }

@@ -3,7 +3,7 @@
 use tercet_client::{call, failure::Failure, remote::required, view::BulkJobView};
 use tercet_contracts::bulk::v1::{self as pb, bulk_item};
 
-use super::{Form, Plan};
+use super::{Form, Outcome, Plan, plan::Target};
 use crate::{command::Command, pages::bulk_jobs, visit::number};
 
 /// The form's value is the rate.
@@ -14,8 +14,11 @@ pub(super) async fn start<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
         reason: form.reason.clone(),
         items_per_second: number(form.value, "the rate")?,
     };
-    let call =
-        async move { call!(form.visit.remotes.order, bulk_jobs.start_bulk_job, request).await };
+    let call = async move {
+        call!(form.visit.remotes.order, bulk_jobs.start_bulk_job, request)
+            .await
+            .map(|_| Outcome::Running)
+    };
     let (command, job) = (
         Command::new("bulk start").option("rate", form.value),
         fetch(form).await?,
@@ -25,7 +28,7 @@ pub(super) async fn start<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
             .into(),
         refusal: (job.state() != pb::bulk_job::State::Prepared)
             .then_some("Only a PREPARED job can be started."),
-        ..plan(job, "Start the job", command, call)
+        ..plan(form, job, "Start the job", command, call)
     })
 }
 
@@ -35,14 +38,22 @@ pub(super) async fn cancel<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> 
         actor: form.actor.clone(),
         reason: form.reason.clone(),
     };
-    let call =
-        async move { call!(form.visit.remotes.order, bulk_jobs.cancel_bulk_job, request).await };
+    let call = async move {
+        call!(form.visit.remotes.order, bulk_jobs.cancel_bulk_job, request)
+            .await
+            .map(|_| Outcome::Done)
+    };
     let job = fetch(form).await?;
     Ok(Plan {
         effect: "Skips the remaining items. What was done stays done.".into(),
         refusal: job.end_time.is_some().then_some("The job has ended."),
-        seen: job.end_time.clone().unwrap_or_default(),
-        ..plan(job, "Cancel the job", Command::new("bulk cancel"), call)
+        ..plan(
+            form,
+            job,
+            "Cancel the job",
+            Command::new("bulk cancel"),
+            call,
+        )
     })
 }
 
@@ -51,25 +62,26 @@ async fn fetch(form: &Form<'_>) -> Result<BulkJobView, Failure> {
     Ok(required(page.job, "job")?.into())
 }
 
-fn plan<'a, T>(
+fn plan<'a>(
+    form: &'a Form<'a>,
     job: BulkJobView,
     title: &'static str,
     command: Command,
-    call: impl Future<Output = Result<T, Failure>> + Send + 'a,
+    call: impl Future<Output = Result<Outcome, Failure>> + Send + 'a,
 ) -> Plan<'a> {
     Plan {
-        facts: vec![
-            ("Action", job.action),
-            ("Selection", job.selection),
-            (
-                "Items",
-                format!("{} of {} processed", job.done_count, job.item_count),
-            ),
-        ],
-        ..Plan::new(
+        facts: vec![("Action", job.action), ("Selection", job.selection)],
+        figures: vec![(
+            "Items",
+            format!("{} of {} processed", job.done_count, job.item_count),
+        )],
+        ..Plan::followed(
             title,
             command.argument(&job.job_id),
-            format!("/bulk-jobs/{}", job.job_id),
+            (
+                Target::Logged(&form.visit.remotes.order, job.job_id.clone()),
+                format!("/bulk-jobs/{}", job.job_id),
+            ),
             call,
         )
     }

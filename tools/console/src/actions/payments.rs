@@ -2,19 +2,21 @@
 
 use tercet_client::{
     amount, call,
-    failure::Failure,
+    failure::{Exit, Failure},
     view::{PaymentView, money},
 };
-use tercet_contracts::payment::v1::{self as pb, payment::State};
+use tercet_contracts::payment::v1::{self as pb, payment::State, refund};
 
-use super::{Form, Plan};
+use super::{Form, Outcome, Plan, plan::Target};
 use crate::{command::Command, pages::payments};
 
 pub(super) async fn refund<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     let payment = payments::fetch(form.visit, form.id).await?.payment;
     let amount = amount::parse(form.value, &payment.currency)?;
+    let beyond_debt = !form.visit.get("beyond-debt").is_empty();
     let request = pb::RefundPartRequest {
-        refund_id: form.request_id.clone(),
+        beyond_debt,
+        refund_id: form.key.clone(),
         payment_id: payment.payment_id.clone(),
         amount_minor: amount.minor,
         currency: payment.currency.clone(),
@@ -22,17 +24,27 @@ pub(super) async fn refund<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> 
         reason: form.reason.clone(),
     };
     let call = async move {
-        call!(
-            form.visit.remotes.payment,
-            payment_service.refund_part,
-            request
-        )
-        .await
+        let request = &request;
+        let has_ended = move || async move {
+            let answer = call!(
+                form.visit.remotes.payment,
+                payment_service.refund_part,
+                request.clone()
+            )
+            .await?;
+            is_refunded(answer.refund.unwrap_or_default().state())
+        };
+        has_ended().await?;
+        Outcome::follow(has_ended).await
     };
     let command = Command::new("payment refund")
         .argument(form.id)
-        .argument(form.value);
-    let mut plan = plan(&payment, "Refund the payment", command, call);
+        .argument(&amount.decimal());
+    let mut plan = plan(form, &payment, "Refund the payment", command, call);
+    if beyond_debt {
+        plan.command = plan.command.flag("beyond-debt");
+        plan.warning = Some("This may be more than the customer is owed.".to_owned());
+    }
     let after = money(
         payment.refunded_minor.saturating_add(amount.minor),
         &payment.currency,
@@ -51,11 +63,31 @@ pub(super) async fn refund<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> 
     Ok(plan)
 }
 
+fn is_refunded(state: refund::State) -> Result<bool, Failure> {
+    let what = match state {
+        refund::State::Refused => {
+            "the refund was not made: the card processor has refused it, or the customer has the money already"
+        }
+        refund::State::Failed => "the refund has failed, and the customer is owed its amount",
+        state => return Ok(state == refund::State::Succeeded),
+    };
+    Err(Failure::new(Exit::Refused, what)
+        .advise("The payment's page has the card processor's answer."))
+}
+
 pub(super) async fn record_repayment<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     let payment = payments::fetch(form.visit, form.id).await?.payment;
+    let beyond_debt = !form.visit.get("beyond-debt").is_empty();
+    let amount_minor = payment.owed_minor
+        + if beyond_debt {
+            payment.unclear_minor
+        } else {
+            0
+        };
     let request = pb::RecordRepaymentRequest {
+        beyond_debt,
         payment_id: payment.payment_id.clone(),
-        amount_minor: payment.owed_minor,
+        amount_minor,
         currency: payment.currency.clone(),
         actor: form.actor.clone(),
         reason: form.reason.clone(),
@@ -67,18 +99,24 @@ pub(super) async fn record_repayment<'a>(form: &'a Form<'a>) -> Result<Plan<'a>,
             request
         )
         .await
+        .map(|_| Outcome::Done)
     };
-    let owed = money(payment.owed_minor, &payment.currency);
+    let owed = money(amount_minor, &payment.currency);
     let amount = owed.split(' ').next().unwrap_or_default();
     let command = Command::new("payment repaid")
         .argument(form.id)
         .argument(amount);
+    let command = if beyond_debt {
+        command.flag("beyond-debt")
+    } else {
+        command
+    };
     Ok(Plan {
         effect: format!(
             "Records that the customer got {owed} without the card processor. It moves no money, and cannot be undone."
         ),
-        refusal: (payment.owed_minor == 0).then_some("Nothing is owed to the customer."),
-        ..plan(&payment, "Record the repayment", command, call)
+        refusal: (amount_minor == 0).then_some("Nothing is owed to the customer."),
+        ..plan(form, &payment, "Record the repayment", command, call)
     })
 }
 
@@ -96,6 +134,7 @@ pub(super) async fn reopen<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> 
             request
         )
         .await
+        .map(|_| Outcome::Running)
     };
     let command = Command::new("payment reopen").argument(form.id);
     let is_closed = matches!(payment.payment_state(), State::Declined | State::Voided);
@@ -103,7 +142,7 @@ pub(super) async fn reopen<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> 
         effect: "Queries the card processor again. If it has captured money, that is refunded."
             .into(),
         refusal: (!is_closed).then_some("Only a DECLINED or VOIDED payment can be reopened."),
-        ..plan(&payment, "Reopen the payment", command, call)
+        ..plan(form, &payment, "Reopen the payment", command, call)
     })
 }
 
@@ -112,20 +151,41 @@ pub(super) fn kept_minor(it: &PaymentView) -> i64 {
     (it.captured_minor - it.refunded_minor - it.repaid_minor - it.charged_back_minor).max(0)
 }
 
-fn plan<'a, T>(
-    it: &PaymentView,
+fn plan<'a>(
+    form: &'a Form<'a>,
+    payment: &PaymentView,
     title: &'static str,
     command: Command,
-    call: impl Future<Output = Result<T, Failure>> + Send + 'a,
+    call: impl Future<Output = Result<Outcome, Failure>> + Send + 'a,
 ) -> Plan<'a> {
+    let sum = |minor| money(minor, &payment.currency);
+    let mut facts = vec![
+        ("Payment", payment.payment_id.clone()),
+        ("State", payment.state.clone()),
+        ("Captured", sum(payment.captured_minor)),
+        ("Refunded", sum(payment.refunded_minor)),
+    ];
+    let others = [
+        ("On its way", payment.pending_refund_minor),
+        ("Owed", payment.owed_minor),
+        ("Repaid", payment.repaid_minor),
+        ("Disputed", payment.disputed_minor),
+        ("Charged back", payment.charged_back_minor),
+    ];
+    facts.extend(
+        others
+            .into_iter()
+            .filter(|(_, minor)| *minor > 0)
+            .map(|(term, minor)| (term, sum(minor))),
+    );
+    let target = Target::Logged(&form.visit.remotes.payment, payment.payment_id.clone());
     Plan {
-        seen: format!("{} {} {}", it.state, kept_minor(it), it.owed_minor),
-        facts: vec![
-            ("Payment", it.payment_id.clone()),
-            ("State", it.state.clone()),
-            ("Captured", money(it.captured_minor, &it.currency)),
-            ("Refunded", money(it.refunded_minor, &it.currency)),
-        ],
-        ..Plan::new(title, command, format!("/payments/{}", it.payment_id), call)
+        facts,
+        ..Plan::followed(
+            title,
+            command,
+            (target, format!("/payments/{}", payment.payment_id)),
+            call,
+        )
     }
 }

@@ -3,7 +3,7 @@
 use tercet_client::{amount, call, failure::Failure, products, view::money};
 use tercet_contracts::catalogue::v1 as pb;
 
-use super::{Form, Plan};
+use super::{Form, Plan, plan::Target};
 use crate::{command::Command, pages::optional, visit::encode};
 
 pub(super) async fn create<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
@@ -55,7 +55,6 @@ pub(super) async fn rename<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> 
             ("Name", format!("{} → {}", product.name, form.value)),
         ],
         refusal: (product.name == form.value).then_some("It has this name already."),
-        seen: product.name,
         ..Plan::new("Change the name", command, back(form), update(form, change))
     })
 }
@@ -82,7 +81,6 @@ pub(super) async fn reprice<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure>
             ("Price", format!("{before} → {price}")),
         ],
         refusal: (product.unit_price_minor == price.minor).then_some("It has this price already."),
-        seen: before,
         ..Plan::new(
             "Change the price",
             command,
@@ -148,6 +146,7 @@ fn price_of(product: &pb::Product) -> String {
     money(product.unit_price_minor, &product.currency)
 }
 
-fn back(form: &Form<'_>) -> String {
-    format!("/products?sku={}", encode(form.id))
+fn back<'a>(form: &'a Form<'a>) -> (Target<'a>, String) {
+    let target = Target::Logged(&form.visit.remotes.order, form.id.to_owned());
+    (target, format!("/products?sku={}", encode(form.id)))
 }

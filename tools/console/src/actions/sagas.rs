@@ -1,5 +1,6 @@
 //! Retry, skip a step of, compensate and close one saga.
 
+use futures::FutureExt as _;
 use tercet_client::{
     admin::End,
     call,
@@ -11,7 +12,7 @@ use tercet_contracts::{
     saga::v1 as pb,
 };
 
-use super::{Form, Plan, payments::kept_minor};
+use super::{Form, Outcome, Plan, payments::kept_minor, plan::Target};
 use crate::{
     command::Command,
     pages::{optional, orders, payments},
@@ -38,7 +39,13 @@ pub(super) async fn retry<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
         effect: "Sends the saga's outstanding command again now. It takes effect at most once."
             .into(),
         refusal: retry_refusal(&whole),
-        ..plan(form, &whole, "Retry the saga", "saga retry", call)
+        ..plan(
+            form,
+            &whole,
+            ("Retry the saga", Outcome::Running),
+            "saga retry",
+            call,
+        )
     })
 }
 
@@ -61,7 +68,7 @@ pub(super) async fn skip<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
         effect,
         refusal: skip_refusal(&whole),
         confirmation: Some(step.clone()),
-        ..plan(form, &whole, title, "saga skip", call)
+        ..plan(form, &whole, (title, Outcome::Running), "saga skip", call)
     })
 }
 
@@ -87,7 +94,13 @@ pub(super) async fn compensate<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failu
     Ok(Plan {
         effect: effect.into(),
         refusal: compensate_refusal(&whole),
-        ..plan(form, &whole, "Compensate the saga", "saga compensate", call)
+        ..plan(
+            form,
+            &whole,
+            ("Compensate the saga", Outcome::Running),
+            "saga compensate",
+            call,
+        )
     })
 }
 
@@ -99,7 +112,13 @@ pub(super) async fn close<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     };
     let (whole, saga_id, wish) = fetch(form).await?;
     let call = form.visit.remotes.order.close_saga(saga_id, wish, end);
-    let mut plan = plan(form, &whole, "Close the saga", "saga close", call);
+    let mut plan = plan(
+        form,
+        &whole,
+        ("Close the saga", Outcome::Done),
+        "saga close",
+        call,
+    );
     plan.refusal = close_refusal(&whole);
     let not_run = whole.close_warning(end);
     let (saga, is_order) = (&whole.saga, form.visit.is_order(&whole.saga));
@@ -157,7 +176,7 @@ async fn close_order<'a>(
         ),
         warning: warning([not_run, (!is_settled).then_some(unsettled)]),
         confirmation: Some(saga.order_id.clone()),
-        command: plan.command.option("order", value),
+        command: plan.command.option("as", value),
         ..plan
     })
 }
@@ -197,7 +216,7 @@ async fn fetch(form: &Form<'_>) -> Result<(WholeSagaView, String, pb::Wish), Fai
 fn plan<'a, T>(
     form: &Form<'_>,
     whole: &WholeSagaView,
-    title: &'static str,
+    (title, outcome): (&'static str, Outcome),
     command: &'static str,
     call: impl Future<Output = Result<T, Failure>> + Send + 'a,
 ) -> Plan<'a> {
@@ -235,7 +254,12 @@ fn plan<'a, T>(
             ("Waiting reason", saga.waiting_reason.clone()),
         ],
         // Not the version: it rises whenever a timer resends the command, also while a reason is typed.
-        seen: format!("{status} {command_id} {stuck_reason} {epoch}"),
-        ..Plan::new(title, command, back, call)
+        state: format!("{status} {command_id} {stuck_reason} {epoch}"),
+        ..Plan::followed(
+            title,
+            command,
+            (Target::Versioned, back),
+            call.map(move |answer| answer.map(|_| outcome)),
+        )
     }
 }

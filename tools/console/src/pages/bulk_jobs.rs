@@ -13,6 +13,7 @@ use tercet_contracts::bulk::v1::{self as pb, bulk_item, bulk_job::Action};
 
 use super::views;
 use crate::{
+    actions,
     command::Command,
     page::{Answer, Page},
     visit::{Visit, number},
@@ -65,7 +66,12 @@ pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
         pb::bulk_job::State::Running => Command::new("bulk watch"),
         _ => Command::new("bulk show").option("result", result),
     };
-    let data = json!({ "job": job, "unfinished": job.unfinished_count(), "next": next });
+    let seen = match job.job.state() {
+        pb::bulk_job::State::Prepared => actions::seen_of_job(&visit, &id).await?,
+        _ => String::new(),
+    };
+    let data =
+        json!({ "job": job, "seen": seen, "unfinished": job.unfinished_count(), "next": next });
     Ok(Page::new("bulk_job.html", data).command(&command.argument(&id)))
 }
 

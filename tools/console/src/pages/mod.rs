@@ -1,6 +1,7 @@
 //! The pages that change nothing in the services, one file for each noun.
 
 pub(crate) mod bulk_jobs;
+mod kept_money;
 pub(crate) mod messages;
 mod order_timeline;
 pub(crate) mod orders;

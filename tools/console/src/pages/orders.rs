@@ -117,16 +117,20 @@ pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
     let is_captured = payment
         .as_ref()
         .is_none_or(|it| it.iter().any(has_captured));
+    let is_running = is_running(&order, &related);
+    let payment = payment.clone().map(|it| it.map(PaymentDetails::from));
     let data = json!({
+        "notices": payment.iter().flatten().flat_map(|details| details.payment.notices()).collect::<Vec<_>>(),
         "order": wording::shown(&order),
         "orders": related,
-        "is_live": is_changing(&order) || order.returns.iter().any(ReturnView::is_pending),
+        "is_live": is_changing(&order) || is_running,
+        "is_running": is_running,
         "because": order.cancel_reason.as_ref().map(wording::because),
         "sagas": sagas.iter().rev().map(|whole| saga_card::of(&visit, whole, Some(records.calls))).collect::<Vec<_>>(),
         "remedies": sagas.iter().rev().filter_map(|whole| remedy(&whole.saga, is_captured)).collect::<Vec<_>>(),
         "timeline": records.rows(),
         "shown_calls": (records.calls.len() >= SHOWN_CALLS_MAX.into()).then_some(SHOWN_CALLS_MAX),
-        "payment": payment.map(|it| json!({ "found": it.map(PaymentDetails::from) })),
+        "payment": payment.map(|it| json!({ "found": it })),
         "reservation": keep(reservation, &mut failures).map(|it| json!({ "found": it.map(reservation_name) })),
     });
     let command = Command::new("why").argument(&order.order_id);
@@ -192,6 +196,13 @@ fn is_changing(order: &OrderView) -> bool {
         .as_deref()
         .and_then(|it| OffsetDateTime::parse(it, &Rfc3339).ok());
     !order.has_ended() || changed.is_some_and(|it| SystemClock.now() - it < time::Duration::MINUTE)
+}
+
+/// Whether its saga, a return or a replacement has not ended.
+fn is_running(order: &OrderView, related: &BTreeMap<String, Value>) -> bool {
+    !order.has_ended()
+        || order.returns.iter().any(ReturnView::is_pending)
+        || related.values().any(|other| other["has_ended"] == false)
 }
 
 fn shown(orders: Vec<pb::Order>) -> Vec<Value> {

@@ -17,7 +17,7 @@ use tercet_contracts::{
     order::v1::{GetLastHourRequest, SearchOrdersRequest},
 };
 
-use super::keep;
+use super::{keep, kept_money};
 use crate::{
     command::Command,
     page::{Answer, Page},
@@ -31,7 +31,12 @@ pub(crate) async fn show(visit: Visit) -> Page {
         order_report_service.get_last_hour,
         GetLastHourRequest::default()
     );
-    let ((overviews, mut failures), last_hour) = tokio::join!(visit.remotes.overview(), last_hour);
+    let ((overviews, mut failures), last_hour, kept) = tokio::join!(
+        visit.remotes.overview(),
+        last_hour,
+        kept_money::orders(&visit)
+    );
+    let kept = keep(kept, &mut failures);
     let last_hour = keep(last_hour, &mut failures);
     let last_hour = last_hour.map(|it| {
         let sales = it.last_day.iter().map(|it| {
@@ -43,7 +48,7 @@ pub(crate) async fn show(visit: Visit) -> Page {
         let overview = overviews.iter().find(|it| it.service == service);
         json!({ "name": service, "overview": overview })
     });
-    let data = json!({ "services": services, "last_hour": last_hour });
+    let data = json!({ "services": services, "last_hour": last_hour, "kept": kept });
     Page::new("overview.html", data)
         .restore_banner(&overviews)
         .command(&Command::new("overview"))

@@ -85,7 +85,16 @@ pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
     );
     let mut failures = Vec::new();
     let processor = keep(processor.await, &mut failures).map(ProcessorView::from);
-    let data = json!({ "it": payment, "processor": processor });
+    let is_running = matches!(
+        payment.payment.payment_state(),
+        pb::payment::State::Charging
+            | pb::payment::State::OutcomeUnknown
+            | pb::payment::State::Refunding
+    );
+    let data = json!({
+        "it": payment, "processor": processor, "notices": payment.payment.notices(),
+        "is_live": is_running, "is_running": is_running,
+    });
     let command = Command::new("payment get").argument(&id);
     Ok(Page::new("payment.html", data)
         .command(&command)

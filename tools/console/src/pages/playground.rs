@@ -34,6 +34,7 @@ pub(crate) async fn play(visit: Visit) -> Answer<Redirect> {
     let play = match visit.get("play") {
         "order" => card.cloned().map(Play::Order),
         "kill" => part.map(Play::Kill),
+        "order-and-kill" => part.map(Play::OrderAndKill),
         "pause" => part.map(Play::Pause),
         "stuck" => Some(Play::MakeStuck),
         "allow-refunds" => Some(Play::AllowRefunds),

@@ -4,7 +4,7 @@ use serde_json::json;
 use tercet_client::{call, products, view::CatalogueView};
 use tercet_contracts::catalogue::v1 as pb;
 
-use super::{optional, stock, views};
+use super::{optional, views};
 use crate::{
     command::Command,
     page::{Answer, Page},
@@ -34,7 +34,7 @@ async fn show(visit: &Visit, sku: &str) -> Answer {
         return Ok(Page::new("products.html", data));
     };
     // The product can be changed while inventory-service is down.
-    let available = match stock::fetch(visit, sku).await {
+    let available = match tercet_client::stock::find(&visit.remotes.inventory, sku).await {
         Ok(stock) => stock.map_or(0, |it| it.available).to_string(),
         Err(_) => "unknown".to_owned(),
     };

@@ -77,6 +77,7 @@ pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
         "advice": whole.advice,
         "data": whole.data.as_ref().and_then(saga_card::indented),
         "is_live": whole.saga.is_live(),
+        "is_running": whole.saga.is_live(),
         "undone_refusal": close_as_undone_refusal(&whole).filter(|_| !visit.is_order(&whole.saga)),
         "log": whole.log,
         "interventions": whole.interventions,

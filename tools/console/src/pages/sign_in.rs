@@ -23,7 +23,7 @@ pub(crate) async fn refusal(visit: &Visit) -> Option<Page> {
     } else {
         None
     };
-    Some(Page::sign_in(visit.return_path(), failure))
+    Some(Page::sign_in(&visit.return_path(), failure))
 }
 
 /// The services verify the token, here and with every later call.

@@ -110,6 +110,13 @@ impl<'a> Player<'a> {
             Play::Order(label) => return Ok(Some(place(&run, &label).await?)),
             Play::MakeStuck => return Ok(Some(self.make_stuck(&run).await?)),
             Play::Kill(position) => stack.kill_supervised(part(position)?)?,
+            Play::OrderAndKill(position) => {
+                // The order cannot end while the card processor does not answer.
+                let _waiting = stack.pause_supervised(Part::Gateway)?;
+                let order = run.place(&[(GREEN_TEA, 1)], "pm_card_visa").await?;
+                stack.kill_supervised(part(position)?)?;
+                return Ok(Some(order.order_id));
+            }
             Play::Pause(position) => *paused = Some(stack.pause_supervised(part(position)?)?),
             Play::AllowRefunds => return self.allow_refunds().await.map(Some),
         }

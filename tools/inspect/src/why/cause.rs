@@ -52,10 +52,14 @@ pub enum Cause {
     NoAck,
     /// Order-service runs, and a timer of the saga is overdue.
     EngineStalled,
-    /// A refund failed after it had succeeded, and the customer waits for the money.
+    /// The customer is owed money.
     RefundFailed,
     /// The cardholder disputes the charge.
     Disputed,
+    /// The customer is owed money if a lost dispute was about other goods.
+    DebtUnclear,
+    /// The customer has got back more than they have paid.
+    Overpaid,
     /// Finished: paid, and its stock is sold.
     Confirmed,
     /// Finished without stock and without money.

@@ -3,15 +3,18 @@
 use std::io::Write;
 
 use anyhow::Context as _;
-use tercet_client::{failure::Failure, remote::Remote, screen::Progress};
+use tercet_client::{failure::Failure, remote::Remote, screen::Progress, stock::Unshipped};
 use tercet_contracts::catalogue::v1::Product;
 use tercet_money::{Currency, Money};
 use tercet_spreadsheet::{marked, marked_code};
 
-use super::{file::EXPORTED, for_each_page, stock_levels};
+use super::{
+    file::{EXPORTED, UNSHIPPED},
+    for_each_page, stock_levels, with_backoff,
+};
 
-/// Without the byte order mark, Excel does not read UTF-8. By the last column an import sees which counts were edited.
-const HEADER: [&str; 7] = [
+/// Without the byte order mark, Excel does not read UTF-8. By [`EXPORTED`] an import sees which counts were edited.
+const HEADER: [&str; 8] = [
     "\u{feff}sku",
     "name",
     "price",
@@ -19,6 +22,7 @@ const HEADER: [&str; 7] = [
     "stock",
     "retired",
     EXPORTED,
+    UNSHIPPED,
 ];
 const CANNOT_WRITE: &str = "cannot write the export";
 
@@ -30,12 +34,17 @@ pub(crate) async fn export(
     progress: &Progress,
 ) -> Result<usize, Failure> {
     let (mut writer, mut count) = (csv::Writer::from_writer(to), 0);
+    let unshipped = with_backoff(|| Unshipped::fetch(order_service, Vec::new())).await?;
     writer.write_record(HEADER).context(CANNOT_WRITE)?;
     for_each_page(order_service, async |products| {
         let skus = products.iter().map(|it| it.sku.clone()).collect();
         let levels = stock_levels(inventory, skus).await?;
         for product in &products {
-            let row = row(product, levels.get(&product.sku).map(|it| &it.on_hand))?;
+            let row = row(
+                product,
+                levels.get(&product.sku).map(|it| &it.on_hand),
+                unshipped.of(&product.sku),
+            )?;
             writer.write_record(row).context(CANNOT_WRITE)?;
         }
         count += products.len();
@@ -47,7 +56,7 @@ pub(crate) async fn export(
     Ok(count)
 }
 
-fn row(product: &Product, on_hand: Option<&i64>) -> anyhow::Result<[String; 7]> {
+fn row(product: &Product, on_hand: Option<&i64>, unshipped: i64) -> anyhow::Result<[String; 8]> {
     let price = Money {
         minor: product.unit_price_minor,
         currency: Currency::parse(&product.currency).context(product.sku.clone())?,
@@ -62,5 +71,6 @@ fn row(product: &Product, on_hand: Option<&i64>) -> anyhow::Result<[String; 7]> 
         on_hand,
         if product.retired() { "yes" } else { "no" }.to_owned(),
         exported,
+        unshipped.to_string(),
     ])
 }

@@ -5,7 +5,13 @@
 
 use std::collections::HashMap;
 
-use tercet_client::{call, failure::Failure, remote::Remote, screen::Progress};
+use tercet_client::{
+    call,
+    failure::Failure,
+    remote::Remote,
+    screen::Progress,
+    stock::{CountOptions, Unshipped},
+};
 use tercet_contracts::{
     catalogue::{
         BATCH_MAX,
@@ -27,6 +33,7 @@ pub(crate) struct Import {
     pub(crate) inventory: Remote,
     pub(crate) actor: String,
     pub(crate) reason: String,
+    pub(crate) counts: CountOptions,
     /// How many changes a summary lists.
     pub(crate) listed_max: usize,
 }
@@ -39,13 +46,19 @@ impl Import {
         progress: &Progress,
     ) -> Result<Summary, Failure> {
         let (mut summary, mut items) = (Summary::new(false), file.items());
+        let unshipped = self.unshipped().await?;
         while let batch @ [_, ..] = next_batch(&mut items)?.as_slice() {
             let skus = batch.iter().map(|it| it.product.sku.clone()).collect();
             let levels = stock_levels(&self.inventory, skus).await?;
             let mut imported = self.import_products(batch.iter(), false).await?;
             for item in batch {
                 let product = imported.remove(&item.product.sku).unwrap_or_default();
-                let stock = match plan(item, levels.get(&item.product.sku), product.created) {
+                let stock = match self.plan(
+                    item,
+                    levels.get(&item.product.sku),
+                    &unshipped,
+                    product.created,
+                ) {
                     Stock::Lacking if file.is_partial => Stock::Kept,
                     stock => stock,
                 };
@@ -53,7 +66,15 @@ impl Import {
             }
             progress.at(summary.changed_parts.len());
         }
+        if summary.ambiguous.count > 0 {
+            let failure = unshipped.ambiguity(&summary.ambiguous.list());
+            return Err(failure.advise("--no-stock imports all but the counts"));
+        }
         Ok(summary)
+    }
+
+    async fn unshipped(&self) -> Result<Unshipped, Failure> {
+        with_backoff(|| Unshipped::fetch(&self.order_service, Vec::new())).await
     }
 
     /// Writes the changes of `preview`, and no others: what agreed with the file then may have been sold or changed since.
@@ -66,6 +87,8 @@ impl Import {
         let mut summary = Summary::new(true);
         (summary.outdated, summary.need_stock) =
             (preview.outdated.clone(), preview.need_stock.clone());
+        // Read after the preview's stock, so that it has every sale that the stock has. A later one is noticed.
+        let unshipped = self.unshipped().await?;
         let parts = preview.changed_parts.iter().copied();
         let mut items = file
             .items()
@@ -73,7 +96,7 @@ impl Import {
             .map(|(item, parts)| Ok((item?, parts)));
         while let batch @ [_, ..] = next_batch(&mut items)?.as_slice() {
             // Stock first, so that a new product is never offered without it.
-            let mut counted = self.replace_counts(batch).await?;
+            let mut counted = self.replace_counts(batch, &unshipped).await?;
             let changed = batch.iter().filter(|(_, parts)| parts.product);
             let mut imported = self
                 .import_products(changed.map(|(item, _)| item), true)
@@ -91,10 +114,16 @@ impl Import {
     async fn replace_counts(
         &self,
         batch: &[(Item, Parts)],
+        unshipped: &Unshipped,
     ) -> Result<HashMap<String, Stock>, Failure> {
         let count = |(item, parts): &(Item, Parts)| {
+            let counted = item.on_hand?;
+            // A first sale since the preview makes it ambiguous, and also outdated.
+            let on_hand = self
+                .counts
+                .on_hand(counted, unshipped.of(&item.product.sku));
             Some(CountReplacement {
-                on_hand: item.on_hand?,
+                on_hand: on_hand.unwrap_or(counted).max(0),
                 expected_on_hand: parts.recounted_from?,
                 sku: item.product.sku.clone(),
             })
@@ -123,6 +152,7 @@ impl Import {
                 Stock::Counted {
                     before,
                     after,
+                    missing: after - count.on_hand,
                     is_new: false,
                 }
             } else {
@@ -131,6 +161,39 @@ impl Import {
             (result.sku, stock)
         });
         Ok(results.collect())
+    }
+
+    /// Where a file says what the stock was, only an edited count is written, and only over that stock.
+    fn plan(
+        &self,
+        item: &Item,
+        level: Option<&Level>,
+        unshipped: &Unshipped,
+        is_created: bool,
+    ) -> Stock {
+        let (now, reserved) = level.map_or((0, 0), |level| (level.on_hand, level.reserved));
+        let is_new = is_created || level.is_none();
+        let (seen, unshipped) = (
+            item.exported.filter(|_| !is_new),
+            unshipped.of(&item.product.sku),
+        );
+        let count = match item.on_hand {
+            None if now == 0 && item.product.retired != Some(true) => return Stock::Lacking,
+            Some(count) if Some(count) != seen => count,
+            _ => return Stock::Kept,
+        };
+        let on_hand = self.counts.on_hand(count, unshipped);
+        let after = on_hand.unwrap_or(count).max(reserved);
+        match (seen, on_hand) {
+            (Some(seen), _) if now != seen && now != after => Stock::Outdated { seen, now },
+            (_, None) => Stock::Ambiguous { unshipped },
+            (_, Some(on_hand)) => Stock::Counted {
+                before: now,
+                after,
+                missing: after - on_hand,
+                is_new,
+            },
+        }
     }
 
     async fn import_products(
@@ -161,21 +224,4 @@ impl Import {
 
 fn next_batch<T>(items: &mut impl Iterator<Item = anyhow::Result<T>>) -> anyhow::Result<Vec<T>> {
     items.take(BATCH_MAX).collect()
-}
-
-/// Where a file says what the stock was, only an edited count is written, and only over that stock.
-fn plan(item: &Item, level: Option<&Level>, is_created: bool) -> Stock {
-    let (now, reserved) = level.map_or((0, 0), |it| (it.on_hand, it.reserved));
-    let is_new = is_created || level.is_none();
-    match (item.on_hand, item.exported.filter(|_| !is_new)) {
-        (None, _) if now == 0 && item.product.retired != Some(true) => Stock::Lacking,
-        (None, _) => Stock::Kept,
-        (Some(count), Some(seen)) if count == seen => Stock::Kept,
-        (Some(count), Some(seen)) if now != seen && now != count => Stock::Outdated { seen, now },
-        (Some(count), _) => Stock::Counted {
-            before: now,
-            after: count.max(reserved),
-            is_new,
-        },
-    }
 }

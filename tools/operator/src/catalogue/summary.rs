@@ -25,9 +25,15 @@ pub(super) enum Stock {
         seen: i64,
         now: i64,
     },
+    /// The count may include these units, which are sold.
+    Ambiguous {
+        unshipped: i64,
+    },
     Counted {
         before: i64,
         after: i64,
+        /// So many reserved or sold units are not there.
+        missing: i64,
         is_new: bool,
     },
 }
@@ -43,7 +49,7 @@ pub(crate) struct Summary {
     /// In name, price, state or stock.
     pub(crate) changed: usize,
     pub(crate) unchanged: usize,
-    /// Products of which more is reserved than the file counts. The reserved units stay.
+    /// Products of which more is reserved or sold than the file counts. The reserved units stay.
     pub(crate) below_reserved: usize,
     /// The file raises their stock, and does not say what it was when they were counted.
     pub(crate) raised: Skus,
@@ -51,6 +57,9 @@ pub(crate) struct Summary {
     pub(crate) outdated: Skus,
     /// They have neither stock nor a count.
     pub(crate) need_stock: Skus,
+    /// With their unshipped units. Any of them stops the import.
+    #[serde(skip)]
+    pub(super) ambiguous: Skus,
     /// The first ones, by SKU.
     changes: Vec<Change>,
     /// Of every item.
@@ -96,6 +105,9 @@ impl Summary {
         match stock {
             Stock::Kept => {}
             Stock::Lacking => self.need_stock.add(sku, listed_max),
+            Stock::Ambiguous { unshipped } => self
+                .ambiguous
+                .add(&format!("{unshipped} × {sku}"), listed_max),
             Stock::Outdated { seen, now } => {
                 self.outdated.add(sku, listed_max);
                 text = format!("not written: was {seen}, is {now}");
@@ -103,19 +115,18 @@ impl Summary {
             Stock::Counted {
                 before,
                 after,
+                missing,
                 is_new,
             } => {
-                let is_below_reserved = Some(after) != item.on_hand;
+                let is_below_reserved = missing > 0;
                 self.below_reserved += usize::from(is_below_reserved);
                 recounted_from = (after != before).then_some(before);
                 if after > before && !is_new && item.exported.is_none() && !self.applied {
                     self.raised.add(sku, listed_max);
                 }
                 if after != before || is_below_reserved {
-                    text = format!(
-                        "{before} → {after}{}",
-                        if is_below_reserved { " (reserved)" } else { "" }
-                    );
+                    let lack = is_below_reserved.then(|| format!(" (orders lack {missing})"));
+                    text = format!("{before} → {after}{}", lack.unwrap_or_default());
                 }
             }
         }
@@ -199,7 +210,7 @@ impl Summary {
             return totals;
         }
         let warning = format!(
-            "the file counts less than is reserved for {below_reserved} of them: the reserved stock stays"
+            "the file counts less than is reserved or sold for {below_reserved} of them: the reserved stock stays"
         );
         format!("{totals}\n{}", style.warn(&warning))
     }

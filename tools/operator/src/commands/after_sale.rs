@@ -7,10 +7,10 @@ use tercet_client::{
     admin::AcceptRestored,
     after_sale::{
         LinkOptions, ParcelOptions, ReturnAmount, ReturnOptions, WaitingFilter,
-        confirmed_replacement, parse_units, replacement,
+        confirmed_replacement, is_return_completed, parse_units, replacement,
     },
     call,
-    failure::{Exit, Failure},
+    failure::Failure,
     references,
     remote::{Remote, required, with_operator},
     screen::Screen,
@@ -279,15 +279,8 @@ impl Return {
         let (order, taken) = take_back(remote, &request)
             .await
             .map_err(|it| with_key(it, &key))?;
-        if !taken.reason.is_empty() {
-            let what = format!(
-                "the card processor refused the refund ({}); nothing was returned",
-                taken.reason
-            );
-            return Err(
-                Failure::new(Exit::Refused, what).advise(format!("tercet why {}", order.order_id))
-            );
-        }
+        is_return_completed(&taken)
+            .map_err(|failure| failure.advise(format!("tercet why {}", order.order_id)))?;
         screen.one(&order, OrderView::draw);
         if taken.is_pending() {
             screen.suggest(&format!("tercet why {}", order.order_id));
@@ -308,7 +301,7 @@ fn draw_quote(planned: &ReturnView, currency: &str) -> String {
 }
 
 /// Repeats the call until the return has ended, or for [`WAIT_MAX`].
-async fn take_back(
+pub(super) async fn take_back(
     remote: &Remote,
     request: &Request<pb::ReturnLinesRequest>,
 ) -> Result<(OrderView, ReturnView), Failure> {

@@ -1,4 +1,4 @@
-//! `tercet inbox`: list, show, redrive. It calls order-service, or works on the database of `--database-url`.
+//! `tercet inbox`: list, show, redrive, discard. It calls order-service, or works on the database of `--database-url`.
 
 use std::time::Duration;
 
@@ -58,6 +58,16 @@ Example:
         #[arg(long, value_name = "SECONDS", requires = "database_url")]
         wait: Option<u64>,
     },
+    /// Give up a dead letter that can never be handled, which ends its alert; its content stays
+    Discard {
+        /// Its number in the list
+        #[arg(value_name = "DEAD_LETTER")]
+        id: i64,
+        #[command(flatten)]
+        action: OperatorAction,
+        #[command(flatten)]
+        database: Database,
+    },
 }
 
 #[derive(Debug, Args)]
@@ -76,6 +86,15 @@ impl Inbox {
         match self {
             Self::List(args) => args.run(global, screen).await,
             Self::Show { id, database } => show(id, &database, global, screen).await,
+            Self::Discard {
+                id,
+                action,
+                database,
+            } => {
+                let letter = discard(id, action, &database, global, screen).await?;
+                screen.list(letter.map(DeadLetterView::from).as_slice());
+                Ok(())
+            }
             Self::Redrive {
                 id,
                 action,
@@ -189,6 +208,37 @@ async fn redrive(
     Ok(redriven.map_err(suggest_database)?.dead_letter)
 }
 
+async fn discard(
+    id: i64,
+    action: OperatorAction,
+    database: &Database,
+    global: &Global,
+    screen: &Screen,
+) -> Result<Option<pb::DeadLetter>, Failure> {
+    if database.is_given() {
+        let action = checked(&action)?;
+        let (_, mut inbox) = database.connect_to_change(Tables::INBOX, screen).await?;
+        answer(dead_letters::discard(&mut inbox, id, action)).await?;
+        return Ok(Some(view(&find(&mut inbox, id, database).await?)));
+    }
+    let message = pb::DiscardDeadLetterRequest {
+        dead_letter_id: id,
+        actor: action.actor,
+        reason: action.reason,
+    };
+    let remote = Remote::order(global)?;
+    let discarded = call!(remote, inbox.discard_dead_letter, message).await;
+    Ok(discarded.map_err(suggest_database)?.dead_letter)
+}
+
+fn checked(action: &OperatorAction) -> Result<dead_letters::OperatorAction<'_>, Failure> {
+    let (actor, reason) = (action.actor.as_str(), action.reason.as_str());
+    if actor.trim().is_empty() || reason.trim().is_empty() {
+        return Err(Failure::usage("--actor and --reason must not be empty"));
+    }
+    Ok(dead_letters::OperatorAction { actor, reason })
+}
+
 async fn request_redrive(
     id: i64,
     action: &OperatorAction,
@@ -196,16 +246,12 @@ async fn request_redrive(
     wait_seconds: u64,
     screen: &Screen,
 ) -> Result<pb::DeadLetter, Failure> {
-    let (actor, reason) = (action.actor.as_str(), action.reason.as_str());
-    if actor.trim().is_empty() || reason.trim().is_empty() {
-        return Err(Failure::usage("--actor and --reason must not be empty"));
-    }
+    let action = checked(action)?;
     let (_, mut inbox) = database.connect_to_change(Tables::INBOX, screen).await?;
     let letter = find(&mut inbox, id, database).await?;
     if letter.redriven_at.is_some() {
         return Ok(view(&letter));
     }
-    let action = dead_letters::OperatorAction { actor, reason };
     let request = answer(dead_letters::request_redrive(&mut inbox, id, action)).await?;
     let (consumer, started) = (&letter.consumer, Instant::now());
     screen.note(&format!("redrive requested from the consumer {consumer}"));

@@ -5,13 +5,14 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use tercet_client::{
     admin::{AcceptRestored, OrderFilter},
-    after_sale::parse_units,
+    after_sale::{is_return_completed, parse_units, write_off, write_off_is_pending},
     amount, call,
     failure::{Exit, Failure},
     references,
     remote::{Remote, with_operator},
     screen::{Screen, TextStyle},
     settings::Global,
+    settings::parse_name,
     view::{CancelView, OrderView, money},
 };
 use tercet_contracts::order::v1::{self as pb, OrderLine, PlaceOrderRequest, Units, order::State};
@@ -19,7 +20,7 @@ use tokio::time::{Instant, sleep};
 use tokio_stream::StreamExt as _;
 
 use crate::commands::{
-    after_sale::AfterSale,
+    after_sale::{AfterSale, take_back},
     history,
     pages::{self, Limit},
     reconnect::{copy, key, reconnecting, with_key},
@@ -59,7 +60,7 @@ pub struct Place {
     #[arg(required = true, value_name = "SKU=QUANTITY", value_parser = parse_units)]
     lines: Vec<Units>,
     /// The customer
-    #[arg(long, value_name = "ID")]
+    #[arg(long, value_name = "ID", value_parser = parse_name)]
     customer: String,
     /// The currency of the products (ISO-4217)
     #[arg(long, default_value = "EUR")]
@@ -74,7 +75,7 @@ pub struct Place {
     #[arg(long, value_name = "AMOUNT")]
     expect_total: Option<String>,
     /// The shop's own number of the order
-    #[arg(long, value_name = "TEXT")]
+    #[arg(long, value_name = "TEXT", value_parser = parse_name)]
     reference: Option<String>,
     /// The idempotency key; created and printed if not given
     #[arg(long, value_name = "KEY", conflicts_with = "dry_run")]
@@ -107,6 +108,9 @@ pub struct Cancel {
     /// The order's id, reference or short name
     #[arg(value_name = "ORDER_ID")]
     order_id: String,
+    /// Units that cannot be sold again; a return takes them first, so they are not restocked
+    #[arg(long, value_name = "SKU=QUANTITY", value_parser = parse_units)]
+    unsellable: Vec<Units>,
     /// Why an operator does it; with it or with an operator's credential, the cancellation is recorded as an operator's
     #[arg(long)]
     reason: Option<String>,
@@ -180,7 +184,7 @@ impl Place {
             .map(|typed| amount::parse(&typed, &self.currency).map(|total| total.minor));
         let message = PlaceOrderRequest {
             customer_id: self.customer,
-            currency: self.currency,
+            currency: self.currency.trim().to_uppercase(),
             payment_method: self.card,
             lines: lines.collect(),
             validate_only: self.dry_run,
@@ -221,6 +225,21 @@ impl Cancel {
         let remote = &self.restored.apply(remote);
         let key = key(self.key, screen);
         let order_id = self.order_id.clone();
+        if !self.unsellable.is_empty() {
+            let order = OrderView::fetch(remote, order_id.clone()).await?;
+            let request = remote.keyed(write_off(&order, self.unsellable)?, &key)?;
+            let request = with_operator(
+                request,
+                &self.actor,
+                self.reason.as_deref().unwrap_or_default(),
+            );
+            let (_, taken) = take_back(remote, &request)
+                .await
+                .map_err(|failure| with_key(failure, &key))?;
+            is_return_completed(&taken)?
+                .then_some(())
+                .ok_or_else(write_off_is_pending)?;
+        }
         let mut request = remote.keyed(pb::CancelOrderRequest { order_id }, &key)?;
         if self.reason.is_some() || self.restored.accept_restored {
             let reason = self.reason.as_deref().unwrap_or_default();

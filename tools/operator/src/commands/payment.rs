@@ -63,7 +63,7 @@ It waits up to ten seconds for the result. Exit code 4 if the refund is refused 
         #[command(flatten)]
         action: OperatorAction,
     },
-    /// List the payments whose customers wait for the money of a refund that failed
+    /// List the payments whose customers are owed money, as after a refund that failed
     FailedRefunds(Limit),
     /// Record that you paid the money of a failed refund without the card processor
     #[command(after_help = "\
@@ -75,6 +75,9 @@ Example:
         payment_id: Uuid,
         /// All that is owed, in the payment's currency: 36.80
         amount: String,
+        /// The amount includes what a lost dispute has left unclear
+        #[arg(long)]
+        beyond_debt: bool,
         #[command(flatten)]
         action: OperatorAction,
         #[command(flatten)]
@@ -108,6 +111,9 @@ pub struct Refund {
     /// if not given
     #[arg(long, value_name = "UUID")]
     id: Option<Uuid>,
+    /// Refund more than is owed, although the payment has or had a debt
+    #[arg(long)]
+    beyond_debt: bool,
     #[command(flatten)]
     restored: AcceptRestored,
 }
@@ -162,9 +168,19 @@ impl Payment {
             Self::Repaid {
                 payment_id,
                 amount,
+                beyond_debt,
                 action,
                 restored,
-            } => repaid(&restored.apply(&remote), payment_id, &amount, action).await?,
+            } => {
+                repaid(
+                    &restored.apply(&remote),
+                    payment_id,
+                    &amount,
+                    beyond_debt,
+                    action,
+                )
+                .await?
+            }
             Self::Refund(refund) => return refund.run(&remote, screen).await,
             Self::Reopen { payment_id, action } => reopen(&remote, payment_id, action).await?,
         };
@@ -186,6 +202,7 @@ impl Refund {
             currency: amount.currency.to_string(),
             actor: self.action.actor,
             reason: self.action.reason,
+            beyond_debt: self.beyond_debt,
         };
         let began = Instant::now();
         let refund = loop {
@@ -211,7 +228,8 @@ impl Refund {
 }
 
 fn parse_id(text: &str) -> Result<Uuid, String> {
-    text.parse()
+    text.trim()
+        .parse()
         .map_err(|_| format!("a payment's id is a UUID; {ID_OF_ORDER}"))
 }
 
@@ -345,6 +363,7 @@ async fn repaid(
     remote: &Remote,
     payment_id: Uuid,
     amount: &str,
+    beyond_debt: bool,
     OperatorAction { reason, actor }: OperatorAction,
 ) -> Result<PaymentView, Failure> {
     let amount = parse_amount(remote, payment_id, amount).await?;
@@ -354,6 +373,7 @@ async fn repaid(
         currency: amount.currency.to_string(),
         actor,
         reason,
+        beyond_debt,
     };
     let answer = call!(remote, payment_service.record_repayment, message).await?;
     Ok(answer.payment.unwrap_or_default().into())

@@ -8,6 +8,7 @@ use tercet_client::{
     remote::{Remote, required},
     screen::Screen,
     settings::Global,
+    settings::parse_name,
     view::{CatalogueView, ProductView},
 };
 use tercet_contracts::{catalogue::v1 as pb, order::v1::ListProductsRequest};
@@ -43,6 +44,7 @@ pub enum One {
     #[command(alias = "show")]
     Get {
         /// The stock keeping unit
+        #[arg(value_parser = parse_name)]
         sku: String,
     },
     /// Add a product; it can be ordered as soon as it has stock
@@ -62,6 +64,7 @@ Example:
 #[derive(Debug, Args)]
 pub struct Target {
     /// The stock keeping unit: 1 to 40 letters, digits, '-', '_' and '.'
+    #[arg(value_parser = parse_name)]
     sku: String,
     #[command(flatten)]
     by: OperatorAction,

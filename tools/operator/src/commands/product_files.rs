@@ -17,6 +17,7 @@ use tercet_client::{
     remote::Remote,
     screen::Screen,
     settings::{Global, Output, user_name},
+    stock::CountOptions,
 };
 
 use super::pages::Limit;
@@ -34,7 +35,7 @@ const ROWS_BETWEEN_NOTES: usize = 1_000;
 #[command(after_help = "\
 The file has the columns sku, name and price, and optionally currency, stock, location and retired. With only sku
 and stock, or sku and price, it changes existing products. Or it is an export of Shopify or WooCommerce. Stock is
-the count on hand, not a change of it. Products that the file does not have stay as they are. If a row is wrong,
+a count, not a change. Products that the file does not have stay as they are. If a row is wrong,
 nothing is written. Exit code 1 also if a count was left out because of a sale. More: tercet explain catalogue
 
 Examples:
@@ -46,6 +47,8 @@ pub struct Import {
     file: PathBuf,
     #[command(flatten)]
     options: Options,
+    #[command(flatten)]
+    counts: CountOptions,
     /// Only show what would change
     #[arg(long)]
     dry_run: bool,
@@ -102,6 +105,7 @@ impl Import {
             inventory: self.restored.apply(&Remote::inventory(global)?),
             actor: self.actor,
             reason: self.reason,
+            counts: self.counts,
             listed_max: self.limit.rows(),
         };
         // Also with --yes: the services check every batch before the first one is written.

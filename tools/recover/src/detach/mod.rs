@@ -2,7 +2,7 @@
 //!
 //! It sets the orders and payments aside. Every command that moves money starts from such a row, so none can reach a
 //! charge of the original afterwards. A stopped original that was marked by mistake cannot be told from the copy of
-//! its disk, so only `--purge` and `--purge-now` delete anything.
+//! its disk, so the rows go into files, from which they can be put back.
 
 mod decide;
 mod files;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use tercet_client::{service::Service, view::money};
 use tercet_order_model::{domain::Return, recovery::Order};
-use tercet_payment_model::{Balance, HoldStage, Status, recovery::Payment};
+use tercet_payment_model::{HoldStage, Status, recovery::Payment};
 
 use super::{Wanted, ask, order::REPEATING};
 use crate::{facts::Facts, processor::Charge, step::Step};
@@ -147,7 +147,7 @@ fn stored(
         (Status::Refunding, Wanted::Undone) if payment.disputed_minor > 0 => Some(disputed()),
         // A failed refund has its own alert and commands, and a pending one can take days.
         (Status::Refunding, Wanted::Undone)
-            if payment.owed_minor > 0 || (is_pending && is_undoing) =>
+            if payment.owed_minor + payment.pending_minor > 0 || (is_pending && is_undoing) =>
         {
             None
         }
@@ -177,7 +177,7 @@ fn stored(
 
 fn refund_rest(facts: &Facts, payment: &Payment, charge: Option<&Charge>) -> Option<Step> {
     let balance = payment.balance();
-    if balance.remaining() <= balance.owed {
+    if balance.remaining() <= balance.owed || balance.credited() >= balance.captured {
         // A lost dispute stands for the refund. If the bank reverses it, the money must be owed.
         let must_remember = balance.charged_back > 0 && balance.entitled() > 0;
         let mut due = balance;
@@ -188,7 +188,7 @@ fn refund_rest(facts: &Facts, payment: &Payment, charge: Option<&Charge>) -> Opt
         return Some(ask(
             "a refund has failed, and no event says whether the customer was repaid",
             format!(
-                "if not, send the rest with tercet payment refund {} AMOUNT --accept-restored",
+                "if not, send the rest with tercet payment refund {} AMOUNT --beyond-debt --accept-restored",
                 payment.id
             ),
         ));
@@ -213,34 +213,19 @@ pub(super) fn restore_credit(facts: &Facts, wanted: Wanted<'_>) -> Option<Step> 
     };
     let mut due = balance;
     due.returned = balance.returned.max(returned);
-    // A check has taken the debts of the lost returns for goodwill.
+    // A check has taken the refunds and debts of the lost returns for goodwill.
     due.goodwill = (balance.goodwill - (due.returned - balance.returned)).max(0);
     if published_credit(facts) > due.credited() {
         due.goodwill = published_credit(facts) - due.returned;
     }
     if due == balance || balance.is_undone {
-        return lost_debt(facts, balance);
+        return None;
     }
     let is_refunding = payment.state() == Some(Status::Refunding) && !has_pending_refund(facts);
     Some(if is_refunding {
         Step::Wait("its payment is being refunded")
     } else {
         Step::RestoreCredit(due)
-    })
-}
-
-/// After a dispute that is partly lost, the shop keeps less than it may. So a debt is no excess, and no amount shows it.
-fn lost_debt(facts: &Facts, balance: Balance) -> Option<Step> {
-    let is_partly_lost = balance.charged_back > 0 && balance.remaining() > 0;
-    let had_debt = facts.published.get(&Service::Payment)?.has_debt;
-    (is_partly_lost && had_debt && balance.owed == 0).then(|| {
-        ask(
-            "its dispute is partly lost, and its topic shows a debt that the payment lacks",
-            format!(
-                "tercet order history {} has the amount; pay it, and name the order with --except",
-                facts.id
-            ),
-        )
     })
 }
 

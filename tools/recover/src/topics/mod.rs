@@ -35,8 +35,6 @@ pub(crate) struct Published {
     pub(crate) credited_minor: i64,
     /// Of a payment.
     pub(crate) unpaid: Vec<Unpaid>,
-    /// Of a payment: whether its latest event about a debt says that one is open.
-    pub(crate) has_debt: bool,
     /// The returns that a reservation has taken, or that a payment has counted without a refund.
     pub(crate) return_ids: Vec<Uuid>,
 }
@@ -150,15 +148,10 @@ impl Published {
                 if failed.reason == COUNTED_TWICE {
                     self.credited_minor = 0;
                 }
-                self.has_debt = failed.owed_minor > 0;
                 failed.credited_minor
             }
             pb::RefundRefused::NAME => {
                 self.unpaid.extend(unpaid(record));
-                0
-            }
-            pb::FailedRefundResolved::NAME => {
-                self.has_debt = false;
                 0
             }
             _ => return None,

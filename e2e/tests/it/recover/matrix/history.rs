@@ -366,6 +366,7 @@ impl Play {
     async fn refund_part(&self, fixture: &Fixture) -> Result<(), Status> {
         let remote = fixture.payment_service.accepting_restored();
         let request = remote.request(RefundPartRequest {
+            beyond_debt: false,
             refund_id: self.id.to_string(),
             payment_id: self.order.payment_id.clone(),
             amount_minor: self.part_minor,

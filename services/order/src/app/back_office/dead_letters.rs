@@ -1,4 +1,4 @@
-//! Dead letters: list them, show one, process one again.
+//! Dead letters: list them, show one, process one again, or discard it.
 
 use std::time::Duration;
 
@@ -31,7 +31,7 @@ pub(crate) struct DeadLetterPage {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct RedriveDeadLetter {
+pub(crate) struct DeadLetterAction {
     pub id: i64,
     pub actor: Remark,
     pub reason: Remark,
@@ -73,12 +73,25 @@ impl App {
     /// The message keeps its id. If it was processed in the meantime, this does nothing and succeeds.
     pub(crate) async fn redrive_dead_letter(
         &self,
-        request: RedriveDeadLetter,
+        request: DeadLetterAction,
     ) -> Result<DeadLetter, Error> {
         let id = request.id;
         self.run_to_completion(move |app| async move {
             app.redrive(id, request.actor.as_str(), request.reason.as_str())
                 .await
+        })
+        .await?;
+        Ok(self.get_dead_letter(id).await?.0)
+    }
+
+    pub(crate) async fn discard_dead_letter(
+        &self,
+        request: DeadLetterAction,
+    ) -> Result<DeadLetter, Error> {
+        let id = request.id;
+        self.run_to_completion(move |app| async move {
+            let (actor, reason) = (request.actor.as_str(), request.reason.as_str());
+            Ok(dead_letters::discard(&app.pool, id, OperatorAction { actor, reason }).await?)
         })
         .await?;
         Ok(self.get_dead_letter(id).await?.0)

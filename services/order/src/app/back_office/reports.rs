@@ -1,11 +1,16 @@
 //! Reads the reports.
 
+use tercet_order_model::shipping;
 use tokio::{sync::Mutex, time::Instant};
 
 use crate::{
     app::App,
+    domain::Units,
     error::Error,
-    store::back_office::reports::{self as store, Minute, Sales},
+    store::back_office::{
+        reports::{self as store, Minute, Sales},
+        unshipped,
+    },
 };
 
 /// A result is reused for so many times its query's duration. So any number of open overviews take at most a
@@ -27,6 +32,18 @@ impl Reports {
             app,
             last_hour: Mutex::default(),
         }
+    }
+
+    /// Also returns whether the warehouse reports what it ships.
+    pub(crate) async fn unshipped(&self, skus: Vec<String>) -> Result<(Units, bool), Error> {
+        let read = self.app.run_to_completion(|app| async move {
+            let mut conn = app.pool.acquire().await?;
+            Ok((
+                unshipped::units(&mut conn, &skus).await?,
+                shipping::is_in_use(&mut conn).await?,
+            ))
+        });
+        read.await
     }
 
     pub(crate) async fn last_hour(&self) -> Result<Recent, Error> {

@@ -65,6 +65,8 @@ pub(crate) enum Refusal {
     Returning,
     #[error("the order has {left} of {sku} left for this, not {wanted}")]
     TooMany { sku: String, wanted: i64, left: i64 },
+    #[error("the order has {ordered}, not {sku}; the case of a SKU counts")]
+    OtherCase { sku: String, ordered: String },
     #[error("all units of the order are shipped or dropped")]
     NothingOpen,
     #[error(
@@ -77,8 +79,11 @@ pub(crate) enum Refusal {
     Limit(&'static str),
     #[error("this tracking number was reported with other lines, or as replacing another parcel")]
     OtherLines,
-    #[error("the amount must be the share, {share_minor}, or a multiple of {step_minor} below it")]
-    Amount { share_minor: i64, step_minor: i64 },
+    #[error("the amount must be the share, {share}, or a multiple of {step} below it")]
+    Amount {
+        share: tercet_money::Money,
+        step: tercet_money::Money,
+    },
     #[error("{field} must {rule}")]
     Link {
         field: &'static str,
@@ -151,6 +156,11 @@ impl Order {
 
 fn check_within(wanted: &Units, left: &Units) -> Result<(), Refusal> {
     for (sku, &wanted) in wanted {
+        let similar = left.keys().find(|known| known.eq_ignore_ascii_case(sku));
+        if let Some(ordered) = similar.filter(|_| !left.contains_key(sku)) {
+            let (sku, ordered) = (sku.clone(), ordered.clone());
+            return Err(Refusal::OtherCase { sku, ordered });
+        }
         let left = left.get(sku).copied().unwrap_or_default();
         if wanted > left {
             return Err(Refusal::TooMany {

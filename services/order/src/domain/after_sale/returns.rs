@@ -137,10 +137,10 @@ impl Order {
         if is_lower || amount_minor == share_minor {
             return Ok(());
         }
-        Err(Refusal::Amount {
-            share_minor,
-            step_minor,
-        })
+        let currency = self.currency;
+        let [share, step] =
+            [share_minor, step_minor].map(|minor| tercet_money::Money { minor, currency });
+        Err(Refusal::Amount { share, step })
     }
 
     fn share_minor(&self, request: &ReturnRequest) -> i64 {

@@ -1,4 +1,4 @@
-//! `InboxAdminService`: operators list, inspect and redrive dead letters.
+//! `InboxAdminService`: operators list, inspect, redrive and discard dead letters.
 
 use tercet_admin::dead_letters::{view, whole_view};
 use tercet_contracts::inbox::v1::{self as pb, inbox_admin_service_server::InboxAdminService};
@@ -8,7 +8,7 @@ use tonic::{Request, Response, Status};
 use crate::{
     app::{
         App,
-        back_office::dead_letters::{ListDeadLetters, RedriveDeadLetter},
+        back_office::dead_letters::{DeadLetterAction, ListDeadLetters},
     },
     domain::Remark,
     grpc::{convert, status},
@@ -48,9 +48,22 @@ impl InboxAdminService for InboxAdmin {
         &self,
         request: Request<pb::RedriveDeadLetterRequest>,
     ) -> Result<Response<pb::RedriveDeadLetterResponse>, Status> {
-        let redrive = redrive(&request.into_inner())?;
+        let request = request.into_inner();
+        let redrive = action(request.dead_letter_id, &request.actor, &request.reason)?;
         let letter = self.app.redrive_dead_letter(redrive).await?;
         Ok(Response::new(pb::RedriveDeadLetterResponse {
+            dead_letter: Some(view(&letter)),
+        }))
+    }
+
+    async fn discard_dead_letter(
+        &self,
+        request: Request<pb::DiscardDeadLetterRequest>,
+    ) -> Result<Response<pb::DiscardDeadLetterResponse>, Status> {
+        let request = request.into_inner();
+        let discard = action(request.dead_letter_id, &request.actor, &request.reason)?;
+        let letter = self.app.discard_dead_letter(discard).await?;
+        Ok(Response::new(pb::DiscardDeadLetterResponse {
             dead_letter: Some(view(&letter)),
         }))
     }
@@ -72,20 +85,16 @@ fn list(request: &pb::ListDeadLettersRequest, filter: &str) -> Result<ListDeadLe
     })
 }
 
-fn redrive(request: &pb::RedriveDeadLetterRequest) -> Result<RedriveDeadLetter, Status> {
+fn action(id: i64, actor: &str, reason: &str) -> Result<DeadLetterAction, Status> {
     let mut violations = Vec::new();
     let actor = convert::take(
         &mut violations,
         "actor",
-        Remark::parse(&access::actor(&request.actor)),
+        Remark::parse(&access::actor(actor)),
     );
-    let reason = convert::take(&mut violations, "reason", Remark::parse(&request.reason));
+    let reason = convert::take(&mut violations, "reason", Remark::parse(reason));
     match (actor, reason) {
-        (Some(actor), Some(reason)) => Ok(RedriveDeadLetter {
-            id: request.dead_letter_id,
-            actor,
-            reason,
-        }),
+        (Some(actor), Some(reason)) => Ok(DeadLetterAction { id, actor, reason }),
         _ => Err(status::invalid(violations)),
     }
 }

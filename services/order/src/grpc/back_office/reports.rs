@@ -1,11 +1,14 @@
 //! `OrderReportService`.
 
-use tercet_contracts::order::v1::{self as pb, order_report_service_server::OrderReportService};
+use tercet_contracts::{
+    catalogue::BATCH_MAX,
+    order::v1::{self as pb, order_report_service_server::OrderReportService},
+};
 use tonic::{Request, Response, Status};
 
 use crate::{
     app::{App, ListOrders, back_office::reports::Reports},
-    domain::{CustomerId, OrderId, Remark, Violation},
+    domain::{CustomerId, OrderId, Remark, Sku, Violation},
     grpc::{
         convert::{self, take},
         status, view,
@@ -18,6 +21,8 @@ use crate::{
 
 /// The largest page.
 const IDS_MAX: usize = 200;
+/// Each page reads all open orders, so pages are large.
+const UNSHIPPED_MAX: usize = 20_000;
 
 #[derive(Debug)]
 pub(crate) struct OrderReports(Reports);
@@ -70,6 +75,28 @@ impl OrderReportService for OrderReports {
         Ok(Response::new(pb::SearchOrdersResponse {
             orders,
             next_page_token,
+        }))
+    }
+
+    async fn list_unshipped_units(
+        &self,
+        request: Request<pb::ListUnshippedUnitsRequest>,
+    ) -> Result<Response<pb::ListUnshippedUnitsResponse>, Status> {
+        let (request, mut violations) = (request.into_inner(), Vec::new());
+        let checked = if request.skus.len() > BATCH_MAX {
+            Err(format!("must have at most {BATCH_MAX} SKUs"))
+        } else {
+            let mut skus = request.skus.iter();
+            skus.try_for_each(|sku| Sku::parse(sku).map(drop).map_err(|error| error.to_string()))
+        };
+        take(&mut violations, "skus", checked).ok_or_else(|| status::invalid(violations))?;
+        let (mut all, is_shipping_reported) = self.0.unshipped(request.skus).await?;
+        let units = all.split_off(&request.from_sku).into_iter();
+        let mut units = units.map(|(sku, quantity)| pb::Units { sku, quantity });
+        Ok(Response::new(pb::ListUnshippedUnitsResponse {
+            units: units.by_ref().take(UNSHIPPED_MAX).collect(),
+            next_sku: units.next().unwrap_or_default().sku,
+            is_shipping_reported,
         }))
     }
 

@@ -14,6 +14,8 @@ use crate::{
 pub(crate) struct RecordRepayment {
     pub payment_id: PaymentId,
     pub amount: Money,
+    /// The amount includes what a lost dispute has left unclear.
+    pub is_beyond_debt: bool,
     pub action: OperatorAction,
 }
 
@@ -29,7 +31,7 @@ impl App {
             let mut tx = app.inner.participant.begin(1).await?;
             let saved = async {
                 let before = lock_payment(tx.conn(), id).await?.payment;
-                let decision = before.repay(request.amount)?;
+                let decision = before.repay(request.amount, request.is_beyond_debt)?;
                 operator_actions::record(tx.conn(), id, Action::Repayment, &request.action).await?;
                 save_amounts(&mut tx, &before, &[decision]).await?;
                 Ok::<_, Error>(lock_payment(tx.conn(), id).await?.payment)

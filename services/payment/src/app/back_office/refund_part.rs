@@ -21,6 +21,8 @@ pub(crate) struct RefundPart {
     pub id: RefundId,
     pub payment_id: PaymentId,
     pub amount: Money,
+    /// The operator means it to be more than is owed.
+    pub is_beyond_debt: bool,
     pub action: OperatorAction,
 }
 
@@ -57,6 +59,7 @@ impl App {
             };
         }
         let after = record.payment.start_refund(amount)?;
+        let is_for_debt = record.payment.is_for_debt(amount, request.is_beyond_debt)?;
         let new = NewRefund {
             id,
             payment: &after,
@@ -64,6 +67,9 @@ impl App {
             origin: Origin::Operator,
         };
         refunds::insert_all(tx.conn(), &[new]).await?;
+        if is_for_debt {
+            refunds::mark_for_debt(tx.conn(), id).await?;
+        }
         self.inner.save_and_lease(tx, &record, &after).await?;
         operator_actions::record(tx.conn(), payment_id, Action::Refund(id), &request.action)
             .await?;

@@ -152,8 +152,7 @@ impl App {
         let recorded = disputes::of_payment(tx.conn(), payment.id).await?;
         let recorded = recorded.into_iter().map(|stored| stored.dispute).collect();
         found.add_disputes(recorded, listed_disputes);
-        found.add_excess();
-        found.add_pending(&payment);
+        found.finish(&payment);
         if payment.status == Status::Refunding {
             self.wake_pending_refund(tx, listed, &mut found).await?;
             // A refund that was refused for a dispute is retried rarely.
@@ -210,7 +209,7 @@ fn log_differences(found: &Differences) {
         let id = event.payment_id;
         match &event.kind {
             EventKind::RefundFailed { reason, .. } => {
-                tracing::error!(tercet.payment.id = %id, %reason, "refund failed after it had succeeded");
+                tracing::error!(tercet.payment.id = %id, %reason, "a refund has not reached the customer");
             }
             EventKind::RefundedWithoutSaga { .. } => {
                 tracing::warn!(tercet.payment.id = %id, "refunded outside Tercet");

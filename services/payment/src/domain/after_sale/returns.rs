@@ -3,6 +3,8 @@
 //! A return completes with its money, with a debt, or with less if the charge has no more. In each case its whole
 //! amount lowers the shop's entitlement. Only a refusal that may end, or whose effect is unknown, changes nothing.
 
+use tercet_payment_model::Balance;
+
 use crate::domain::{
     Money, REFUND_FAILED, REFUND_PENDING, Reason, RefundRejected,
     after_sale::entitlement::DISPUTE_WON_LATE,
@@ -20,11 +22,19 @@ const PERMANENT_REFUSALS: [&str; 4] = [
 ];
 
 impl Payment {
-    /// What a return with this share gets.
+    /// What a return with this share gets: what it would add to the debt. So a lost dispute counts as its refund.
     pub(crate) fn returnable_minor(&self, share_minor: i64) -> i64 {
-        share_minor
-            .min(self.net_paid_minor() - self.owed_minor)
-            .max(0)
+        let now = self.balance();
+        let debt_with = |share_minor| {
+            let goodwill = now.credited() - now.returned + share_minor;
+            Balance {
+                goodwill,
+                pending: 0,
+                ..now
+            }
+            .debt()
+        };
+        debt_with(share_minor) - debt_with(0)
     }
 
     /// Reports that a return waits behind another refund, which is pending.
@@ -54,10 +64,12 @@ impl Payment {
         refunded_minor: i64,
     ) -> PaymentDecision {
         let mut after = self.clone();
-        after.returned_minor = after.returned_minor.saturating_add(share_minor);
-        let owed_minor = after.balance().excess();
-        let reply = after.return_completed(refunded_minor, false, owed_minor);
-        let debt = after.owe(owed_minor, Reason::from_code(DISPUTE_WON_LATE));
+        after.count_return(share_minor);
+        // A check has found its lost refund, and taken that for goodwill.
+        after.goodwill_minor = (after.goodwill_minor - refunded_minor.min(share_minor)).max(0);
+        let debt = after.settle(Some(Reason::from_code(DISPUTE_WON_LATE)));
+        let most = (share_minor - refunded_minor).max(0);
+        let reply = after.return_completed(refunded_minor, false, self.new_debt(&after).min(most));
         after.with_events([Some(reply), debt].into_iter().flatten())
     }
 
@@ -65,12 +77,10 @@ impl Payment {
         let amount = refund.amount;
         let mut after = self.with_return_counted(refund);
         after.refunded_minor += amount.minor();
-        let resolved = after.reduce_owed(0);
         // A lost dispute had made the refund smaller, and may have been reversed since.
-        let owed_minor = after.balance().excess();
-        let reply = after.return_completed(amount.minor(), true, owed_minor);
-        let debt = after.owe(owed_minor, Reason::from_code(DISPUTE_WON_LATE));
-        after.close_return([Some(reply), resolved, debt].into_iter().flatten())
+        let debt = after.settle(Some(Reason::from_code(DISPUTE_WON_LATE)));
+        let reply = after.return_completed(amount.minor(), true, self.new_debt(&after));
+        after.close_return([Some(reply), debt].into_iter().flatten())
     }
 
     /// After a permanent refusal the return completes with a debt, as if its refund had succeeded and then failed.
@@ -81,10 +91,13 @@ impl Payment {
             return self.clone().close_return([reply]);
         }
         let mut after = self.with_return_counted(refund);
-        let owed_minor = self.returnable_minor(after.returned_minor - self.returned_minor);
-        let reply = after.return_completed(0, false, owed_minor);
-        let debt = after.owe(owed_minor, reason);
+        let debt = after.settle(Some(reason));
+        let reply = after.return_completed(0, false, self.new_debt(&after));
         after.close_return([Some(reply), debt].into_iter().flatten())
+    }
+
+    fn new_debt(&self, after: &Self) -> i64 {
+        (after.owed_minor - self.owed_minor).max(0)
     }
 
     fn is_permanent(&self, reason: &Reason) -> bool {
@@ -94,12 +107,20 @@ impl Payment {
             || (is_lost && reason.as_str() == "CHARGE_DISPUTED")
     }
 
-    /// An older program stores no share when it opens the refund.
     fn with_return_counted(&self, refund: &Refund) -> Self {
         let mut after = self.clone();
-        let share_minor = self.returning_minor.max(refund.amount.minor());
-        after.returned_minor = after.returned_minor.saturating_add(share_minor);
+        after.count_return(self.share_of(refund));
         after
+    }
+
+    /// The share of the return whose refund is open. An earlier release stored none.
+    pub(crate) fn share_of(&self, refund: &Refund) -> i64 {
+        self.returning_minor.max(refund.amount.minor())
+    }
+
+    fn count_return(&mut self, share_minor: i64) {
+        self.remember_goodwill();
+        self.returned_minor = self.returned_minor.saturating_add(share_minor);
     }
 
     fn return_completed(&self, minor: i64, changed: bool, owed_minor: i64) -> EventKind {

@@ -5,8 +5,9 @@
 
 use std::collections::{HashMap, HashSet};
 
-use tercet_payment_model::recovery::{
-    COUNTED_TWICE, MAY_BE_REPAID, is_return_id, is_saga_refund_id,
+use tercet_payment_model::{
+    Balance,
+    recovery::{COUNTED_TWICE, MAY_BE_REPAID, is_return_id, is_saga_refund_id},
 };
 
 use crate::domain::{
@@ -29,14 +30,26 @@ pub(crate) struct Recorded {
 }
 
 impl Recorded {
-    /// An operator's refund whose row a restore has lost counts as one from outside.
-    fn pending_outside_minor(&self, listed: &[ListedRefund]) -> i64 {
-        let is_ours = |id: RefundId| self.open == Some(id) || is_saga_refund_id(id.uuid());
-        let pending = listed
+    /// An operator's refund whose row a restore has lost counts as one from outside. A saga's counts only for what the
+    /// payment has granted, because otherwise that saga asks for it again.
+    fn pending_outside_minor(&self, payment: &Payment, listed: &[ListedRefund]) -> i64 {
+        let (mut outside, mut of_sagas) = (0_i64, 0_i64);
+        for refund in listed
             .iter()
-            .filter(|refund| refund.state == RefundState::Pending);
-        let outside = pending.filter(|refund| !refund.refund_id.is_some_and(is_ours));
-        outside.fold(0, |sum, refund| sum.saturating_add(refund.amount_minor))
+            .filter(|refund| refund.state == RefundState::Pending)
+        {
+            let sum = match refund.refund_id {
+                Some(id) if self.open == Some(id) => continue,
+                Some(id) if is_saga_refund_id(id.uuid()) => &mut of_sagas,
+                _ => &mut outside,
+            };
+            *sum = sum.saturating_add(refund.amount_minor);
+        }
+        let balance = Balance {
+            pending: outside,
+            ..payment.balance()
+        };
+        outside.saturating_add(of_sagas.min(balance.unrefunded()))
     }
 }
 
@@ -76,7 +89,7 @@ impl Differences {
             lost_returns_minor: 0,
         };
         // First, so that a refund that has arrived is not counted twice in its event.
-        found.payment.pending_outside_minor = recorded.pending_outside_minor(listed);
+        found.payment.pending_outside_minor = recorded.pending_outside_minor(payment, listed);
         let mut unknown = Vec::new();
         for refund in listed {
             let is_failed = refund.state == RefundState::Failed;
@@ -125,12 +138,18 @@ impl Differences {
         found
     }
 
-    /// Any other decision has already published a change of the pending refunds.
-    pub(crate) fn add_pending(&mut self, before: &Payment) {
-        let after = &self.payment;
-        if self.decisions.is_empty() && after.pending_outside_minor != before.pending_outside_minor
-        {
-            self.apply(after.clone().with_events([after.pending_changed()]));
+    /// The last part of a check. Any other decision has already published a change of the pending refunds.
+    pub(crate) fn finish(&mut self, before: &Payment) {
+        let mut after = self.payment.clone();
+        let has_changed = after.pending_outside_minor != before.pending_outside_minor;
+        // Without that, the debt grows only if `tercet recover` has restored what the customer was granted. No refund
+        // and no dispute explains that part, so it is owed, unless its repayment is lost too.
+        let debt = after.settle((!has_changed).then(|| Reason::from_code(MAY_BE_REPAID)));
+        let is_unpublished = (has_changed && self.decisions.is_empty())
+            || (debt.is_none() && after.owed_minor != self.payment.owed_minor);
+        let events = [is_unpublished.then(|| after.pending_changed()), debt];
+        if events.iter().any(Option::is_some) {
+            self.apply(after.with_events(events.into_iter().flatten()));
         }
     }
 
@@ -141,23 +160,14 @@ impl Differences {
             && self.decisions.is_empty()
     }
 
-    /// There is an excess only after `tercet recover` has restored what the customer was granted. No refund and no
-    /// dispute explains that part, so it is owed, unless its repayment is lost too.
-    pub(crate) fn add_excess(&mut self) {
-        let mut after = self.payment.clone();
-        let excess = after.balance().excess();
-        if let Some(debt) = after.owe(excess, Reason::from_code(MAY_BE_REPAID)) {
-            self.apply(after.with_events([debt]));
-        }
-    }
-
     /// The payment counts a lost return only when its saga or `tercet recover` brings its share, or it would count it
     /// twice. But the events must not report its refund as withdrawn. What they report as credited stays the same.
     fn apply(&mut self, mut decision: PaymentDecision) {
         for event in &mut decision.events {
             let balance = &mut event.balance;
-            let returned = balance.returned.saturating_add(self.lost_returns_minor);
-            balance.returned = returned.min(balance.credited().saturating_sub(balance.goodwill));
+            let lost = self.lost_returns_minor.min(balance.goodwill);
+            balance.returned = balance.returned.saturating_add(lost);
+            balance.goodwill = balance.goodwill.saturating_sub(lost);
         }
         self.payment = decision.payment.clone();
         self.decisions.push(decision);
@@ -176,9 +186,8 @@ impl Differences {
     /// `refund` counts twice. The customer is owed that amount only if a saga has refunded the rest.
     fn uncount(&mut self, refund: &ListedRefund) {
         if let Some(amount) = self.amount_of(refund) {
-            let is_owed = self.payment.status == Status::Refunded && self.payment.must_be_undone();
             let reason = Reason::from_code(COUNTED_TWICE);
-            self.apply(self.payment.reverse_refund(amount, reason, is_owed));
+            self.apply(self.payment.reverse_refund(amount, reason, false));
         }
     }
 
@@ -217,8 +226,8 @@ impl Differences {
         if lost_id.is_some_and(is_return_id) {
             self.lost_returns_minor = self.lost_returns_minor.saturating_add(amount.minor());
         }
-        // A lost refund pays a debt as it did before: a saga's pays none.
-        let pays_debt = !lost_id.is_some_and(is_saga_refund_id);
+        // A return may be counted already, and its refund then pays that debt. Otherwise its share brings the debt back.
+        let pays_debt = lost_id.is_none_or(|id| is_return_id(id) || !is_saga_refund_id(id));
         self.apply(self.payment.refund_outside(amount, pays_debt));
     }
 
@@ -273,15 +282,22 @@ pub(crate) enum RepaymentRejected {
     RefundInProgress,
     #[error("the charge is disputed: the customer may get the money from the dispute")]
     Disputed,
-    #[error("the amount must be what failed refunds owe the customer: {owed}")]
+    #[error("the amount must be what the customer is owed: {owed}")]
     OtherAmount { owed: tercet_money::Money },
 }
 
 impl Payment {
     /// Applies an operator's statement that the customer got what is owed, without the processor.
-    pub(crate) fn repay(&self, amount: Money) -> Result<PaymentDecision, RepaymentRejected> {
+    /// `is_beyond_debt`: they also got what is [unclear](Balance::unclear).
+    pub(crate) fn repay(
+        &self,
+        amount: Money,
+        is_beyond_debt: bool,
+    ) -> Result<PaymentDecision, RepaymentRejected> {
+        let balance = self.balance();
+        let unclear = if is_beyond_debt { balance.unclear() } else { 0 };
         let owed = tercet_money::Money {
-            minor: self.owed_minor,
+            minor: balance.debt().saturating_add(unclear),
             currency: self.amount.currency(),
         };
         if self.status == Status::Refunding {
@@ -294,8 +310,7 @@ impl Payment {
             return Err(RepaymentRejected::Disputed);
         }
         let mut after = self.clone();
-        after.repaid_minor = self.repaid_minor.saturating_add(owed.minor);
-        after.owed_minor = 0;
+        after.pay_back(|after| after.repaid_minor = after.repaid_minor.saturating_add(owed.minor));
         after.update_status();
         let repaid = Some(amount);
         Ok(after.with_events([EventKind::FailedRefundResolved { repaid }]))
@@ -307,18 +322,19 @@ impl Payment {
         self.reverse_refund(amount, reason, true)
     }
 
-    fn reverse_refund(&self, amount: Money, reason: Reason, is_owed: bool) -> PaymentDecision {
+    /// `was_granted`: it stays so, and is therefore owed.
+    fn reverse_refund(&self, amount: Money, reason: Reason, was_granted: bool) -> PaymentDecision {
         let mut after = self.clone();
-        if is_owed && self.charged_back_minor > 0 {
-            after.remember_debt();
-        }
+        after.remember_goodwill();
         after.refunded_minor = self.refunded_minor.saturating_sub(amount.minor());
-        if is_owed {
-            let owed = self.owed_minor.saturating_add(amount.minor());
-            after.owed_minor = owed.min(after.net_paid_minor());
-            after.refund_failure = Some(reason.clone());
+        if !was_granted {
+            after.goodwill_minor = after.goodwill_minor.saturating_sub(amount.minor()).max(0);
         }
         after.update_status();
+        after.settle(Some(reason.clone()));
+        if was_granted {
+            after.refund_failure = Some(reason.clone());
+        }
         let owed_minor = after.owed_minor;
         after.with_events([EventKind::RefundFailed {
             amount,
@@ -329,29 +345,21 @@ impl Payment {
 
     fn refund_outside(&self, amount: Money, pays_debt: bool) -> PaymentDecision {
         let mut after = self.clone();
-        after.refunded_minor = self.refunded_minor.saturating_add(amount.minor());
-        let resolved = after.reduce_owed(if pays_debt { amount.minor() } else { 0 });
+        let debt = after.count_refund(amount, pays_debt);
         after.update_status();
         let refunded = EventKind::RefundedWithoutSaga { amount };
-        after.with_events(resolved.into_iter().chain([refunded]))
+        after.with_events(debt.into_iter().chain([refunded]))
     }
 
     /// `open` and `lost`: what all disputes in these states withhold after the change.
     pub(crate) fn change_dispute(&self, dispute: Dispute, open: i64, lost: i64) -> PaymentDecision {
         let mut after = self.clone();
         (after.disputed_minor, after.charged_back_minor) = (open, lost);
-        let more_lost = lost.saturating_sub(self.charged_back_minor);
-        if more_lost > 0 && self.owed_minor > 0 {
-            after.remember_debt();
-        }
-        let mut events = Vec::from_iter(after.reduce_owed(more_lost.max(0)));
+        after.update_status();
         // An issuer can reverse a lost dispute, also in parts. If that dispute stood for a refund, this one is owed
         // now.
-        let excess = after.balance().excess();
-        events.extend(after.owe(excess, Reason::from_code(DISPUTE_WON_LATE)));
-        after.update_status();
-        events.push(EventKind::DisputeChanged(dispute));
-        after.with_events(events)
+        let debt = after.settle(Some(Reason::from_code(DISPUTE_WON_LATE)));
+        after.with_events(debt.into_iter().chain([EventKind::DisputeChanged(dispute)]))
     }
 
     /// An open refund keeps the payment REFUNDING: its worker finds the new amounts.

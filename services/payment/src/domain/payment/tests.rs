@@ -43,6 +43,7 @@ pub(crate) fn payment(status: Status, is_undone: bool) -> Payment {
 
 pub(crate) fn refund(minor: i64, origin: Origin) -> Refund {
     Refund {
+        is_for_debt: false,
         id: Uuid::from_u128(3).into(),
         amount: eur(minor),
         origin,

@@ -14,6 +14,9 @@ pub(crate) fn payment(payment: Payment) -> pb::Payment {
         matches!(payment.status, Status::Charging | Status::OutcomeUnknown) && !payment.is_reopened;
     pb::Payment {
         withdrawn_minor: Some(payment.balance().withdrawn()),
+        pending_refund_minor: payment.balance().pending,
+        unclear_minor: payment.balance().unclear(),
+        overpaid_minor: payment.balance().overpaid(),
         payment_id: payment.id.to_string(),
         order_id: payment.order_id.to_string(),
         state: state_of(payment.status).into(),

@@ -11,6 +11,9 @@ pub(crate) const QUERIES: Queries = Queries {
           FROM payments WHERE next_attempt_at IS NOT NULL AND status = 'OUTCOME_UNKNOWN'",
     find_id: MODEL.find_id,
     audit_log: "
-        SELECT recorded_at, actor, action, payment_id::text, reason, coalesce('refund ' || refund_id, '')
-          FROM operator_actions",
+        SELECT recorded_at, actor, action, payment_id::text, reason, coalesce('refund ' || refund_id || ': ' || result, '')
+          FROM operator_actions
+          LEFT JOIN (SELECT refund_id, CASE status WHEN 'OPEN' THEN 'still running' WHEN 'SUCCEEDED' THEN 'done'
+                                                   ELSE 'failed (' || status || ')' END AS result
+                       FROM refunds) AS results USING (refund_id)",
 };

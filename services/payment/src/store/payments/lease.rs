@@ -27,6 +27,9 @@ use crate::{
 };
 
 const CHALLENGE_ATTEMPTS_MAX: i32 = 12;
+/// A worker that has lost its lease cannot save its backoff. So a takeover postpones the next one, by a lease for each
+/// earlier attempt, up to this many. Otherwise workers that are all too slow would call the processor in turns.
+const TAKEOVER_LEASES_MAX: i32 = 8;
 
 /// The process that works on a payment, and for how long no other may.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -120,7 +123,9 @@ pub(crate) async fn claim_due(
          )
          UPDATE payments
             SET lease_owner = $2, lease_until = now() + make_interval(secs => $3),
-                attempts = attempts + 1
+                attempts = attempts + 1,
+                next_attempt_at = CASE WHEN lease_owner IS NULL THEN next_attempt_at
+                                       ELSE now() + make_interval(secs => $3 * least(attempts, $5)) END
            FROM due WHERE payment_id = due.id
          RETURNING ",
         columns!()
@@ -130,6 +135,7 @@ pub(crate) async fn claim_due(
         .bind(&lease.owner)
         .bind(lease.length.as_secs_f64())
         .bind(phase.map(|phase| phase == Phase::Refund))
+        .bind(TAKEOVER_LEASES_MAX)
         .fetch_all(&mut *conn)
         .await?;
     let mut records = Vec::with_capacity(rows.len());

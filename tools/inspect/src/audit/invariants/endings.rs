@@ -30,7 +30,10 @@ pub(super) fn money_back(evidence: &Evidence, settle: Duration) -> Vec<Finding> 
     ];
     let rules = |it: &Ended<'_>| match it.payment {
         // A failed refund has an invariant of its own.
-        Some(payment) if payment.owed_minor > 0 || evidence.is_changing(payment.id, settle) => {
+        Some(payment)
+            if payment.owed_minor + payment.pending_minor > 0
+                || evidence.is_changing(payment.id, settle) =>
+        {
             Vec::new()
         }
         _ => vec![it.processor(Money::UntouchedOrBack), it.payment(&CLOSED)],

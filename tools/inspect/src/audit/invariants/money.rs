@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tercet_client::view::money;
+use tercet_client::view::{debt_cause, money};
 use tercet_order_model::domain::OrderState;
 
 use crate::{
@@ -24,7 +24,10 @@ pub(super) fn captured_is_confirmed(evidence: &Evidence, settle: Duration) -> Ve
             ));
             continue;
         };
-        let otherwise = payment.repaid_minor + payment.owed_minor + account.charged_back();
+        let otherwise = payment.repaid_minor
+            + payment.owed_minor
+            + payment.pending_minor
+            + account.charged_back();
         if (1..=otherwise).contains(&(account.captured() - account.refunded()))
             || evidence.is_changing(payment.id, settle)
         {
@@ -135,8 +138,8 @@ pub(super) fn nothing_is_owed(evidence: &Evidence, settle: Duration) -> Vec<Find
     let owing = payments.filter(|it| it.owed_minor > 0 && it.changed.age() >= settle);
     let findings = owing.map(|payment| {
         let owed = money(payment.owed_minor, &payment.currency);
-        let reason = payment.refund_failure.as_deref().unwrap_or("no reason");
-        let sentence = format!("a refund failed ({reason}), and the customer waits for {owed}");
+        let why = debt_cause(payment.refund_failure.as_deref().unwrap_or_default());
+        let sentence = format!("{why}, and the customer waits for {owed}");
         Finding::about("payment", payment.id, sentence).with("order", payment.order_id)
     });
     findings.collect()

@@ -9,6 +9,7 @@ mod budget;
 mod connector;
 mod context;
 mod databases;
+mod debts;
 mod events;
 mod normal;
 mod operators;
@@ -38,7 +39,7 @@ use crate::{
     records::{Guard, Order, Saga},
 };
 
-const RULES: [fn(&Facts) -> Option<Finding>; 17] = [
+const RULES: [fn(&Facts) -> Option<Finding>; 19] = [
     databases::open_lock,
     databases::unknown_id,
     databases::down,
@@ -52,8 +53,10 @@ const RULES: [fn(&Facts) -> Option<Finding>; 17] = [
     services::reservation_expired,
     services::no_ack,
     services::engine_stalled,
-    payment::refund_failed,
-    payment::disputed,
+    debts::owed,
+    debts::disputed,
+    debts::unclear,
+    debts::overpaid,
     events::unpublished,
     normal::state,
 ];

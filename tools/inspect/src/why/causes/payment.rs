@@ -1,4 +1,4 @@
-//! Open charges and refunds, failed refunds, and disputes.
+//! Open charges and refunds.
 
 use std::time::Duration;
 
@@ -8,7 +8,6 @@ use tercet_client::{
 };
 use tercet_payment_model::{
     CallFailure, GATEWAY_CHECK, Operation, PartialRefundState, Permission, Status,
-    recovery::MAY_BE_REPAID,
 };
 
 use super::{Cause, Facts, Finding, Live, events::missed_challenge, order_name};
@@ -210,53 +209,6 @@ fn advice(cause: Cause) -> &'static str {
         }
         _ => "nothing: it continues as soon as the card processor says what it did",
     }
-}
-
-pub(super) fn refund_failed(facts: &Facts) -> Option<Finding> {
-    let payment = facts.payment().filter(|payment| payment.owed_minor > 0)?;
-    let (order, id) = (order_name(facts), payment.id);
-    let owed = money(payment.owed_minor, &payment.currency);
-    let reason = payment.refund_failure.as_deref().unwrap_or("no reason");
-    let sentence = format!(
-        "{order} had a refund that failed after it had succeeded ({reason}): the customer waits for {owed}."
-    );
-    let finding = Finding::new(Cause::RefundFailed, sentence);
-    if payment.is_open() {
-        return Some(finding.next("payment-service is making another refund"));
-    }
-    let mut finding = finding.next("nothing: it is not retried without an operator");
-    // `repaid` is refused during a dispute too, but only after the operator has sent the money.
-    if payment.disputed_minor > 0 {
-        return Some(finding.advise(
-            "answer the dispute, and pay nothing until it has ended: a lost dispute pays the customer",
-        ));
-    }
-    let amount = owed.split(' ').next().unwrap_or_default();
-    if reason == MAY_BE_REPAID {
-        finding = finding.advise(format!(
-            "first check in your own records whether it was paid, because a restore may have lost that; \
-             if it was, run only: tercet payment repaid {id} {amount} --reason HOW"
-        ));
-    }
-    let again = format!(
-        "if the card works: tercet payment refund {id} {amount} --reason WHY; repeat it only with the --id that it prints"
-    );
-    let otherwise = format!(
-        "or pay the customer in another way, then: tercet payment repaid {id} {amount} --reason HOW"
-    );
-    Some(finding.advise(again).advise(otherwise))
-}
-
-pub(super) fn disputed(facts: &Facts) -> Option<Finding> {
-    let payment = facts.payment().filter(|it| it.disputed_minor > 0)?;
-    let amount = money(payment.disputed_minor, &payment.currency);
-    let sentence = format!(
-        "{} is disputed by the cardholder: {amount} is withdrawn, and no refund is possible meanwhile.",
-        order_name(facts)
-    );
-    let finding = Finding::new(Cause::Disputed, sentence);
-    let finding = finding.next("when the dispute is won or lost, the ledger records it");
-    Some(finding.advise("answer or accept the dispute on the card processor's page"))
 }
 
 fn describe(call: &GatewayCall) -> String {

@@ -249,7 +249,10 @@ fn event_behind_a_quarantined_one_names_it() {
 fn lost_dispute_is_in_the_first_sentence() {
     let diagnosis = after(|facts| {
         finished(facts, "CONFIRMED");
-        payment(facts).charged_back_minor = 500;
+        (
+            payment(facts).captured_minor,
+            payment(facts).charged_back_minor,
+        ) = (500, 500);
     });
     let lost = "a lost dispute took 5.00 EUR back";
     assert!(diagnosis.sentence.contains(lost), "{}", diagnosis.sentence);

@@ -1,6 +1,7 @@
 //! The columns of each format, `--column`, and guesses for other names.
 
 use serde::{Deserialize, Serialize};
+use tercet_money::Currency;
 use tercet_spreadsheet::text::letters;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -12,6 +13,8 @@ pub(super) enum Column {
     Stock,
     /// The stock when the file was exported.
     Exported,
+    /// Of an export, and only for its reader.
+    Unshipped,
     Location,
     Retired,
     Handle,
@@ -38,6 +41,7 @@ pub(super) enum Column {
 pub(super) type Names = &'static [(Column, &'static [&'static str])];
 
 pub(crate) const EXPORTED: &str = "stock at export";
+pub(crate) const UNSHIPPED: &str = "unshipped";
 
 /// The last two are for the exports of other shops, which pass for a plain list.
 #[rustfmt::skip]
@@ -48,6 +52,7 @@ pub(super) const PLAIN: Names = &[
     (Column::Currency, &["currency", "currency code"]),
     (Column::Stock, &["stock", "on hand", "quantity", "qty"]),
     (Column::Exported, &[EXPORTED]),
+    (Column::Unshipped, &[UNSHIPPED]),
     (Column::Location, &["location", "warehouse"]),
     (Column::Retired, &["retired", "archived"]),
     (Column::Published, &["published", "visible", "is visible", "enabled", "active", "active (0/1)", "product online", "status"]),
@@ -160,8 +165,34 @@ impl Mapping {
     }
 }
 
-/// What the formats know a header's cell by. Empty if another column is mapped to its name.
-pub(super) fn key(cell: &str, mappings: &[Mapping]) -> String {
+/// The currency's code or sign at the end of a heading, as in `Price (EUR)` or `Price €`.
+pub(super) fn unit(heading: &str) -> Option<&str> {
+    let last = heading
+        .rsplit([' ', '(', ')', '[', ']', '_'])
+        .find(|word| !word.is_empty())?;
+    let sign = last.trim_start_matches(char::is_alphabetic);
+    let is_sign = sign.starts_with(['$', '€', '£', '¥', '₹', '₩', '₴', '₽', '₺', '₪', '%']);
+    let is_code = Currency::parse(last).is_ok();
+    is_code.then_some(last).or(is_sign.then_some(sign))
+}
+
+/// What the formats know each cell of a header by. `Price (EUR)` is the price if no other column can be.
+pub(super) fn keys(cells: &[String], mappings: &[Mapping]) -> Vec<String> {
+    let mut keys: Vec<String> = cells.iter().map(|cell| key(cell, mappings)).collect();
+    let roles = mappings.iter().map(|mapping| &mapping.role);
+    if !keys.iter().chain(roles).any(|key| key.ends_with("price")) {
+        for (key, cell) in keys.iter_mut().zip(cells) {
+            let name = unit(cell).and_then(|unit| key.strip_suffix(&letters(unit)));
+            if matches!(name, Some("price" | "pricein" | "unitprice")) {
+                "price".clone_into(key);
+            }
+        }
+    }
+    keys
+}
+
+/// Empty if another column is mapped to its name.
+fn key(cell: &str, mappings: &[Mapping]) -> String {
     let own = letters(cell);
     match mappings.iter().find(|it| it.name == own && !own.is_empty()) {
         Some(mapping) => mapping.role.clone(),

@@ -51,7 +51,7 @@ impl Header {
     ) -> Result<Option<Self>, Problem> {
         let (row, cells) = (record.number, record.cells.iter().map(|it| text::cell(it)));
         let cells: Vec<String> = cells.map(|it| it.replace(char::is_control, " ")).collect();
-        let keys: Vec<String> = cells.iter().map(|it| columns::key(it, mappings)).collect();
+        let keys = columns::keys(&cells, mappings);
         let has = |name: &str| keys.iter().any(|it| it == name);
         let (format, names) = Format::of(has);
         let mut columns = BTreeMap::new();

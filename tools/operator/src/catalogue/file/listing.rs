@@ -8,7 +8,12 @@ use tercet_money::{Currency, Money, card};
 use tercet_reconcile::sorter::Keyed;
 use tercet_spreadsheet::{Cell, Numbers, Problem};
 
-use super::{Options, columns::Column, findings::Remark, header::Header};
+use super::{
+    Options,
+    columns::{self, Column},
+    findings::Remark,
+    header::Header,
+};
 
 /// Texts, not yet parsed. Empty where the file has none.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -227,6 +232,16 @@ fn price(
     if !cell.text.contains(char::is_numeric) {
         return Err(cell.problem("is not a price", REMEDY));
     }
+    if let Some(unit) = columns::unit(cell.column) {
+        let one = format!("1 {unit}");
+        if numbers
+            .amount(Cell::new(cell.row, cell.column, &one), currency)
+            .is_err()
+        {
+            let what = format!("is in {unit} by its heading, not in {currency}");
+            return Err(cell.problem(&what, "correct the heading or the currency"));
+        }
+    }
     let (price, is_rounded) = match numbers.amount(cell, currency) {
         Ok(exact) => (exact, false),
         Err(problem) => match numbers.rounded_amount(cell, currency) {
@@ -242,7 +257,11 @@ fn price(
 }
 
 fn on_hand(numbers: &Numbers, cell: Cell<'_>) -> Result<i64, Problem> {
-    if cell.text.starts_with('+') {
+    if cell.text.starts_with('+')
+        || ["+/-", "+-", "±"]
+            .iter()
+            .any(|sign| cell.column.contains(sign))
+    {
         return Err(cell.problem("is a change, not a count", "write all units on hand"));
     }
     let count = numbers.count(cell)?;

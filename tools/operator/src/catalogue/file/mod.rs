@@ -27,7 +27,7 @@ use tercet_contracts::catalogue::v1::Product;
 use tercet_money::Currency;
 use tercet_spreadsheet::{Cell, Decimal, Encoding, Numbers, Problem, Record};
 
-pub(crate) use columns::EXPORTED;
+pub(crate) use columns::{EXPORTED, UNSHIPPED};
 pub(crate) use findings::{Problems, Remarks};
 pub(crate) use header::Format;
 pub(crate) use listing::Item;

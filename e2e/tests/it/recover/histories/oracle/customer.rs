@@ -37,10 +37,7 @@ impl Customer {
     pub(super) fn of(world: &World, seen: &Seen) -> Self {
         let (account, basket) = (&seen.account, world.basket);
         let pending = account.refunds.iter().filter(|it| it.status == "pending");
-        let leaving = seen
-            .payment
-            .owed_minor
-            .max(pending.map(|it| it.amount).sum());
+        let leaving = seen.payment.owed_minor + pending.map(|it| it.amount).sum::<i64>();
         let by_bank = account.disputed() + account.charged_back();
         let all = 0..seen.replacements.len();
         let is_held = |at: usize| kept(&world.replacements[at], &seen.replacements[at]) > 0;

@@ -81,23 +81,23 @@ fn withdrawn(decision: &PaymentDecision) -> i64 {
 
 #[test]
 fn only_a_permanent_refusal_makes_a_return_a_debt() {
-    let partly_lost = lose(&charged(), 1_000);
+    let partly_lost = lose(&charged(), 100);
     for (before, code, expected) in [
         (charged(), "REFUND_FAILED", Some((0, 500))),
         (charged(), "PROCESSOR_ERROR", None),
         (charged(), "CHARGE_DISPUTED", None),
         (
-            dispute(&partly_lost, 200, 1_000).payment,
+            dispute(&partly_lost, 200, 100).payment,
             "CHARGE_DISPUTED",
             None,
         ),
-        (partly_lost, "CHARGE_DISPUTED", Some((0, 500))),
+        (partly_lost, "CHARGE_DISPUTED", Some((0, 400))),
     ] {
         let decision = take_return(&before, 500, Some(code));
         assert_eq!(reply(&decision), expected, "{code}");
         let owed = expected.map_or(0, |(_, owed)| owed);
         assert_eq!(decision.payment.owed_minor, owed);
-        assert_eq!(decision.payment.returned_minor, owed);
+        assert_eq!(decision.payment.returned_minor, expected.map_or(0, |_| 500));
     }
 }
 
@@ -157,15 +157,7 @@ fn new_debt_keeps_the_mark_of_a_restore() {
 
 /// A check that finds a refund of ours whose row was lost in a restore.
 fn find_lost_refund(before: &Payment, id: Uuid, amount_minor: i64) -> Differences {
-    let lost = ListedRefund {
-        id: "re_1".to_owned(),
-        refund_id: Some(id.into()),
-        amount_minor,
-        state: RefundState::Succeeded,
-        failure_reason: None,
-        is_reversed: false,
-        created_at: OffsetDateTime::UNIX_EPOCH,
-    };
+    let lost = listed(Some(id), amount_minor, RefundState::Succeeded);
     Differences::of_refunds(before, Recorded::default(), &[lost], |_| true)
 }
 
@@ -174,13 +166,24 @@ fn return_id() -> Uuid {
 }
 
 #[test]
-fn lost_refund_pays_an_equal_debt_unless_it_is_a_sagas() {
+fn lost_refund_pays_an_equal_debt_unless_it_is_a_cancels() {
     let owing = take_return(&charged(), 300, Some("REFUND_FAILED")).payment;
-    let operators_id = Uuid::from_u128(3);
-    let cancels_id = new_remainder_id();
-    for (id, owed) in [(return_id(), 300), (cancels_id, 300), (operators_id, 0)] {
+    for (id, owed) in [(new_remainder_id(), 300), (Uuid::from_u128(3), 0)] {
         let after = find_lost_refund(&owing, id, 300).payment;
         assert_eq!((after.refunded_minor, after.owed_minor), (300, owed));
+    }
+}
+
+#[test]
+fn lost_return_is_counted_once_when_its_saga_repeats_it() {
+    let owing = take_return(&charged(), 300, Some("REFUND_FAILED")).payment;
+    for (before, owed) in [(charged(), 0), (owing, 300)] {
+        let found = find_lost_refund(&before, return_id(), 500).payment;
+        let after = found.finish_return_without_refund(500, 500).payment;
+        assert_eq!(
+            (after.owed_minor, after.balance().credited()),
+            (owed, 500 + owed)
+        );
     }
 }
 
@@ -203,7 +206,7 @@ fn restored_credit_that_no_refund_explains_is_owed_once() {
     restored.returned_minor = 500;
     let mut found = find_lost_refund(&restored, return_id(), 200);
     for _ in 0..2 {
-        found.add_excess();
+        found.finish(&restored);
         assert_eq!((found.payment.owed_minor, found.decisions.len()), (300, 2));
     }
     let mark = Reason::from_code(MAY_BE_REPAID);
@@ -265,7 +268,7 @@ impl Customer {
             Input::Repay if now.owed_minor == 0 => None,
             Input::Repay => {
                 self.repaid += now.owed_minor;
-                now.repay(eur(now.owed_minor)).ok()
+                now.repay(eur(now.owed_minor), false).ok()
             }
         }
     }
@@ -290,6 +293,7 @@ fn customer_gets_the_returned_amount_in_any_history() {
             prop_assert!(decision.payment.balance().credited() >= now.balance().credited());
             now = decision.payment;
             prop_assert!(now.owed_minor <= now.net_paid_minor());
+            prop_assert_eq!(now.owed_minor, now.balance().debt());
         }
         Ok(())
     });
@@ -301,6 +305,127 @@ fn pending_refund_is_withdrawn_as_far_as_it_pays_no_debt() {
     let mut owing = take_return(&charged(), 500, Some("REFUND_FAILED")).payment;
     for (pending, expected) in [(500, 0), (700, 200), (2 * TOTAL, TOTAL - 500)] {
         owing.pending_outside_minor = pending;
+        owing.settle(None);
         assert_eq!(owing.balance().withdrawn(), expected);
     }
+}
+
+/// A check that finds only this refund.
+fn find_refund(
+    before: &Payment,
+    id: Option<Uuid>,
+    amount_minor: i64,
+    state: RefundState,
+) -> Payment {
+    let mut found = Differences::of_refunds(
+        before,
+        Recorded::default(),
+        &[listed(id, amount_minor, state)],
+        |_| true,
+    );
+    found.finish(before);
+    found.payment
+}
+
+fn listed(id: Option<Uuid>, amount_minor: i64, state: RefundState) -> ListedRefund {
+    ListedRefund {
+        id: "re_1".to_owned(),
+        refund_id: id.map(Into::into),
+        amount_minor,
+        state,
+        failure_reason: None,
+        is_reversed: false,
+        created_at: OffsetDateTime::UNIX_EPOCH,
+    }
+}
+
+#[test]
+fn pending_refund_from_outside_pays_a_debt_until_it_fails() {
+    let owing = take_return(&charged(), 500, Some("REFUND_FAILED")).payment;
+    let pending = find_refund(&owing, None, 500, RefundState::Pending);
+    assert_eq!(pending.owed_minor, 0);
+    assert!(pending.is_for_debt(eur(500), false).is_err());
+    assert_eq!(pending.is_for_debt(eur(500), true), Ok(false));
+    for (state, owed) in [(RefundState::Failed, 500), (RefundState::Succeeded, 0)] {
+        assert_eq!(find_refund(&pending, None, 500, state).owed_minor, owed);
+    }
+}
+
+#[test]
+fn reversal_owes_nothing_for_a_return_whose_lost_refund_is_pending() {
+    let counted = take_return(&lose(&charged(), TOTAL), 500, None).payment;
+    let pending = find_refund(&counted, Some(return_id()), 500, RefundState::Pending);
+    let reversed = lose(&pending, 0);
+    let arrived = find_refund(&reversed, Some(return_id()), 500, RefundState::Succeeded);
+    assert_eq!((reversed.owed_minor, arrived.owed_minor), (0, 0));
+    assert_eq!(arrived.balance().credited(), 500);
+}
+
+#[test]
+fn repayment_of_what_a_dispute_left_unclear_counts_once() {
+    let unclear = take_return(&lose(&charged(), 500), 500, None).payment;
+    assert_eq!((unclear.owed_minor, unclear.balance().unclear()), (0, 500));
+    assert!(unclear.repay(eur(500), false).is_err());
+    let repaid = unclear.repay(eur(500), true).unwrap().payment;
+    assert!(repaid.repay(eur(500), true).is_err());
+    assert_eq!(lose(&repaid, 0).owed_minor, 0);
+}
+
+/// One thing that happens to a payment. None of the returns gets its money.
+#[derive(Debug, Clone, Copy)]
+enum Happening {
+    RefusedReturn(i64),
+    /// Its refund succeeds, and fails after the next happening.
+    FailingReturn(i64),
+    DisputeIsLost(i64),
+    PendingOutside(i64),
+}
+
+fn debt_after(happenings: &[Happening]) -> i64 {
+    let (mut now, mut failing) = (charged(), 0);
+    for happening in happenings.iter().chain([&Happening::DisputeIsLost(0)]) {
+        let failed = std::mem::take(&mut failing);
+        now = match *happening {
+            Happening::RefusedReturn(share) => {
+                take_return(&now, share, Some("REFUND_FAILED")).payment
+            }
+            Happening::FailingReturn(share) => {
+                failing = now.returnable_minor(share);
+                take_return(&now, share, None).payment
+            }
+            Happening::DisputeIsLost(minor) => lose(&now, now.charged_back_minor + minor),
+            Happening::PendingOutside(minor) => find_refund(
+                &now,
+                None,
+                now.pending_outside_minor + minor,
+                RefundState::Pending,
+            ),
+        };
+        if failed > 0 {
+            now = fail(&now, failed).payment;
+        }
+    }
+    now.owed_minor
+}
+
+#[test]
+fn same_records_give_the_same_debt_in_every_order() {
+    let happening = prop_oneof![
+        (1..600_i64).prop_map(Happening::RefusedReturn),
+        (1..600_i64).prop_map(Happening::FailingReturn),
+        (1..600_i64).prop_map(Happening::DisputeIsLost),
+        (1..300_i64).prop_map(Happening::PendingOutside),
+    ];
+    let orders = proptest::collection::vec(happening, 1..7)
+        .prop_flat_map(|all| (Just(all.clone()), Just(all).prop_shuffle()));
+    let result = TestRunner::deterministic().run(&orders, |(one, other)| {
+        let lacking = one.iter().map(|happening| match *happening {
+            Happening::RefusedReturn(minor) | Happening::FailingReturn(minor) => minor,
+            Happening::DisputeIsLost(minor) | Happening::PendingOutside(minor) => -minor,
+        });
+        let expected = lacking.sum::<i64>().max(0);
+        prop_assert_eq!((debt_after(&one), debt_after(&other)), (expected, expected));
+        Ok(())
+    });
+    result.unwrap();
 }

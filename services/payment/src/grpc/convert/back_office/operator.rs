@@ -43,6 +43,7 @@ pub(crate) fn refund_part(request: &pb::RefundPartRequest) -> Result<RefundPart,
             id: id?,
             payment_id: payment_id?,
             amount: amount?,
+            is_beyond_debt: request.beyond_debt,
             action: action?,
         })
     })();
@@ -60,6 +61,7 @@ pub(crate) fn record_repayment(
         Some(RecordRepayment {
             payment_id: payment_id?,
             amount: amount?,
+            is_beyond_debt: request.beyond_debt,
             action: action?,
         })
     })();

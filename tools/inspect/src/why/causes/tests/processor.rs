@@ -144,7 +144,7 @@ fn debt_that_may_be_paid_otherwise_is_checked_first() {
         let diagnosis = after(|facts| {
             cancelled(facts, "CANCELLED_BY_CUSTOMER");
             let payment = payment(facts);
-            *payment = crate::fixture::payment("REFUNDED", 500);
+            *payment = crate::fixture::payment("CHARGED", 500);
             (payment.owed_minor, payment.disputed_minor) = (500, disputed);
             payment.refund_failure = Some(reason.to_owned());
         });

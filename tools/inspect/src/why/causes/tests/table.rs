@@ -197,7 +197,24 @@ pub(super) const TABLE: &[(Cause, Change)] = &[
     }),
     (Cause::RefundFailed, |facts| {
         cancelled(facts, "CANCELLED_BY_CUSTOMER");
+        *payment(facts) = fixture::payment("CHARGED", 500);
         payment(facts).owed_minor = 500;
+    }),
+    (Cause::DebtUnclear, |facts| {
+        finished(facts, "CONFIRMED");
+        *payment(facts) = fixture::payment("CHARGED", 500);
+        (
+            payment(facts).returned_minor,
+            payment(facts).charged_back_minor,
+        ) = (100, 100);
+    }),
+    (Cause::Overpaid, |facts| {
+        cancelled(facts, "CANCELLED_BY_CUSTOMER");
+        *payment(facts) = fixture::payment("REFUNDED", 500);
+        (
+            payment(facts).refunded_minor,
+            payment(facts).charged_back_minor,
+        ) = (500, 500);
     }),
     (Cause::Disputed, |facts| {
         finished(facts, "CONFIRMED");

@@ -311,3 +311,34 @@ fn code_page_is_refused_unless_it_is_named() {
         ["A|Łyżka|500 EUR|-", "B|Kubek żółty|500 EUR|-"]
     );
 }
+
+#[test]
+fn heading_says_what_its_numbers_are() {
+    for heading in [
+        "Price (EUR)",
+        "Price €",
+        "price in EUR",
+        "Price[€]",
+        "Price*",
+    ] {
+        let file = format!("sku,name,{heading}\nA,Pot,5\n");
+        assert_eq!(imported(&file, &[]), ["A|Pot|500 EUR|-"], "{heading}");
+    }
+    for (file, cause) in [
+        (
+            "sku,name,Price $\nA,Pot,5\n",
+            "is in $ by its heading, not in EUR",
+        ),
+        (
+            "sku,name,Price (USD)\nA,Pot,5\n",
+            "is in USD by its heading",
+        ),
+        ("sku,Price %\nHOOK-1,5\n", "is in % by its heading"),
+        ("sku,Stock +/-\nHOOK-1,5\n", "is a change, not a count"),
+    ] {
+        let refusal = refusal(file, &[]);
+        assert!(refusal.contains(cause), "{refusal}");
+    }
+    let both = "sku,name,Price (USD),Price\nA,Pot,6,5\n";
+    assert_eq!(imported(both, &[]), ["A|Pot|500 EUR|-"]);
+}
