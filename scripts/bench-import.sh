@@ -35,7 +35,7 @@ write() {
 TIMEFORMAT=%3R
 for rows in "$@"; do
   echo "$rows products"
-  import=("$tercet" product import "$work/products.csv" --yes)
+  import=("$tercet" product import "$work/products.csv" --yes --counted for-sale)
   write "$rows" 8.90 5000
   measure "COPY, as a baseline" psql "$TERCET_TEST_POSTGRES_URL" \
     -c "CREATE TABLE baseline (sku text PRIMARY KEY, name text, price numeric, currency text, stock bigint)" \

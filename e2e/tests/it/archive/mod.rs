@@ -211,7 +211,8 @@ fn interrupted_archive_keeps_audit_clean_and_continues() {
                 "{table}"
             );
             let removed = &before - &stored_rows(&fixture).await;
-            assert!(removed.is_subset(&archived_rows(&fixture)));
+            let lost = &removed - &archived_rows(&fixture);
+            assert!(lost.is_empty(), "{lost:?}");
             for table in Service::ALL.map(main_table) {
                 let name = format!(r#""table":"{table}""#);
                 assert!(removed.iter().any(|row| row.contains(&name)), "{table}");

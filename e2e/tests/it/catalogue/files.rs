@@ -179,17 +179,17 @@ MAR-1,'Tis - \"nice\",8.90,EUR,1,
     };
     fixture::run(async {
         let exported = Box::pin(import_and_export(LIST)).await;
-        assert!(
-            exported.starts_with("\u{feff}sku,name,price,currency,stock,retired,stock at export\n")
-        );
+        assert!(exported.starts_with(
+            "\u{feff}sku,name,price,currency,stock,retired,stock at export,unshipped\n"
+        ));
         assert_has(
             &exported,
-            "\n'007,\"'=HYPERLINK(\"\"x\"\");'@a, b\",1200,JPY,3,no,3\n",
+            "\n'007,\"'=HYPERLINK(\"\"x\"\");'@a, b\",1200,JPY,3,no,3,0\n",
         );
-        assert_has(&exported, "\n'-A,’Tis – 茶,1.250,KWD,,yes,0\n");
+        assert_has(&exported, "\n'-A,’Tis – 茶,1.250,KWD,,yes,0,0\n");
         assert_has(
             &exported,
-            "\n'MAR-1,\"'Tis - \"\"nice\"\"\",8.90,EUR,1,no,1\n",
+            "\n'MAR-1,\"'Tis - \"\"nice\"\"\",8.90,EUR,1,no,1,0\n",
         );
         assert_eq!(Box::pin(import_and_export(&exported)).await, exported);
     });
@@ -304,7 +304,11 @@ fn concurrent_imports_and_orders_keep_the_journal_right() {
         let fixture = Fixture::start("import-orders", |options| options).await;
         let import = async |stock| {
             let path = many(&fixture, BATCH_MAX + 1, stock);
-            let (exit, output) = run(&fixture, &format!("product import {path} --yes")).await;
+            let (exit, output) = run(
+                &fixture,
+                &format!("product import {path} --yes --counted for-sale"),
+            )
+            .await;
             assert!(
                 exit == 0 || output.contains("has changed meanwhile"),
                 "{output}"
