@@ -18,7 +18,7 @@ const NOT_COMPARED: [&str; 8] = [
     "archived_",
     "idempotency_keys",
     "inbox_",
-    "installation_server",
+    "installation",
     "order_history",
     "outbox_partitions",
     "outbox_relays",
