@@ -1,6 +1,6 @@
 //! Steps that their sagas have left without an outcome or an undo, as after an operator's skip.
 //!
-//! Such a command may still wait, and would take a decision that no saga reads. So the saga's transaction stores a row,
+//! Such a command may still wait, and would take a decision that no saga reads, or make an outside call. So the saga's transaction stores a row,
 //! and [a task](crate::waits) copies it to a participant that is another service. The saga does not wait for that,
 //! because operators must be able to close sagas whose participant is gone.
 

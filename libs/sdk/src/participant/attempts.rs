@@ -47,6 +47,7 @@ use super::{
     store,
 };
 use crate::{
+    abandoned,
     command::Reply,
     error::{Error, Result},
 };
@@ -327,10 +328,14 @@ impl Attempt {
         Ok(Some(begun))
     }
 
-    /// Locks the step, and returns the call that it needs. An undo that has nothing to undo gets its reply here.
+    /// Locks the step, and returns the call that it needs. An undo that has nothing to undo gets its reply here. A
+    /// step that its saga has abandoned needs no call, because an operator may have done its work by hand.
     async fn next_call(&self, tx: &mut Transaction, lane: &Lane) -> Result<Option<NextCall>> {
         let command = self.job.item.command();
         lock_step(tx.conn(), command.saga_id, &command.step).await?;
+        if abandoned::exists(tx.conn(), command.saga_id, &command.step).await? {
+            return Ok(None);
+        }
         let (mut step, result) = store::read_step(tx.conn(), &command).await?;
         let earlier_attempts = step.attempts;
         // Attempts that were put off have had no effect, so the rules do not count them.

@@ -2,11 +2,13 @@
 
 use std::sync::{
     Arc, Mutex,
-    atomic::{AtomicUsize, Ordering::Relaxed},
+    atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed},
 };
 
 use futures::future::join_all;
+use tercet_protocol::v1::{self as pb, saga_admin_service_client::SagaAdminServiceClient};
 use tercet_sdk::{Error, Outside, OutsideCall, SagaView};
+use tercet_service_kit::client::{channel, request};
 use tercet_testbed::eventually;
 use tokio::{
     sync::{Notify, Semaphore},
@@ -311,4 +313,114 @@ async fn queued_calls_leave_room_for_new_sagas() {
         .await;
     }
     stop([sagas]).await;
+}
+
+/// Its deadline flags it while it waits for the call, so that an operator may end it.
+struct Payout<const IS_PIVOT: bool>;
+
+impl<const IS_PIVOT: bool> Saga for Payout<IS_PIVOT> {
+    saga!(name = "payout", data = ());
+    const DEADLINE: Option<Duration> = Some(Duration::from_secs(2));
+
+    fn steps() -> Vec<Step<Self>> {
+        let label = LABEL.with(|()| ());
+        if IS_PIVOT {
+            return vec![label.pivot()];
+        }
+        vec![
+            CAPTURE.with(|()| "captured".into()).pivot(),
+            label.retriable(),
+        ]
+    }
+}
+
+/// Closes the saga at its pivot, or skips the step after it, while the courier answers "not now".
+async fn end_by_hand<const IS_PIVOT: bool>() {
+    let market = Market::new().await;
+    let (is_open, served) = (
+        Arc::new(AtomicBool::new(false)),
+        Arc::new(Mutex::new(Vec::new())),
+    );
+    let (gate, log) = (Arc::clone(&is_open), Arc::clone(&served));
+    let label = move |call: OutsideCall, ()| {
+        std::future::ready(if gate.load(Relaxed) {
+            log.lock().unwrap().push(call.subject_id);
+            Ok(Outcome::Done(()))
+        } else {
+            Err(Error::retry_after(PAUSE))
+        })
+    };
+    let mut config = Config::new("market", market.0.url(), "");
+    config.always_listens = true;
+    let courier =
+        |config| Service::new(config).handle_outside(LABEL, &Outside::new().calls_max(1), label);
+    let service = Service::new(config)
+        .local_participant("shop", shop)
+        .local_participant("courier", courier);
+    let sagas = service
+        .saga_with::<Payout<IS_PIVOT>>(quick())
+        .start()
+        .await
+        .unwrap();
+    let saga_id = sagas
+        .start::<Payout<IS_PIVOT>>(Uuid::now_v7(), ())
+        .await
+        .unwrap();
+    until(&sagas, saga_id, "it is queued", |saga| {
+        saga.waiting_reason.as_deref() == Some("CALL_QUEUED")
+    })
+    .await;
+
+    let mut admin = SagaAdminServiceClient::new(channel(&sagas.url()).unwrap());
+    eventually("the operator ends it", TIMEOUT, async || {
+        let wish = Some(pb::Wish {
+            actor: "operator".to_owned(),
+            reason: "settled by hand".to_owned(),
+            expected_version: sagas.saga(saga_id).await.unwrap().version,
+        });
+        let saga_id = saga_id.to_string();
+        if IS_PIVOT {
+            let end = pb::close_saga_request::End::Undone.into();
+            let close = pb::CloseSagaRequest {
+                saga_id,
+                wish,
+                end,
+                ..Default::default()
+            };
+            admin
+                .close_saga(request(close, TIMEOUT))
+                .await
+                .ok()
+                .map(drop)
+        } else {
+            admin
+                .skip_step(request(pb::SkipStepRequest { saga_id, wish }, TIMEOUT))
+                .await
+                .ok()
+                .map(drop)
+        }
+    })
+    .await;
+    let running = "SELECT NOT EXISTS (SELECT FROM outside_calls WHERE running_until IS NOT NULL)";
+    eventually("no earlier attempt is running", TIMEOUT, async || {
+        let is_quiet: bool = sqlx::query_scalar(running)
+            .fetch_one(sagas.db())
+            .await
+            .unwrap();
+        is_quiet.then_some(())
+    })
+    .await;
+
+    // Calls keep their order, so the first has had its turn when a later one is done.
+    is_open.store(true, Relaxed);
+    let later = Uuid::now_v7();
+    let later_saga = sagas.start::<Payout<IS_PIVOT>>(later, ()).await.unwrap();
+    until_status(&sagas, later_saga, "COMPLETED").await;
+    stop([sagas]).await;
+    assert_eq!(*served.lock().unwrap(), [later]);
+}
+
+#[tokio::test]
+async fn queued_call_is_not_made_after_a_skip_or_a_close() {
+    tokio::join!(end_by_hand::<false>(), end_by_hand::<true>());
 }
