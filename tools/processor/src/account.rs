@@ -100,10 +100,11 @@ impl Account {
         disputes.map(|dispute| dispute.amount).sum()
     }
 
-    /// A saga refunds once, and once more for each refund of an operator that fails meanwhile.
+    /// A saga refunds once, and once more for each refund of an operator that fails meanwhile, and for each dispute
+    /// that gives money back meanwhile.
     pub fn saga_refunds_max(&self) -> usize {
         let by_operator = self.refunds.iter().filter(|it| it.is_by_operator());
-        1 + by_operator.filter(|it| it.status == "failed").count()
+        1 + by_operator.filter(|it| it.status == "failed").count() + self.disputes.len()
     }
 
     pub(crate) fn changed(&mut self, ago: Duration) {

@@ -101,6 +101,30 @@ fn lost_order_with_a_partly_lost_dispute_is_left_to_a_person() {
 
 #[test]
 #[ignore = "slow: make test-all"]
+fn dispute_that_is_won_during_a_refund_needs_a_second_one() {
+    let price = fixture::PRICE_MINOR;
+    let steps = [
+        (Phase::AfterBackup, Operation::Place),
+        (
+            Phase::AfterBackup,
+            Operation::Dispute("needs_response", price),
+        ),
+        (Phase::AfterBackup, Operation::Dispute("lost", 2 * price)),
+        (Phase::AfterRecovery, Operation::Dispute("won", price)),
+    ];
+    let expected = batch::Counts {
+        with_person: 1,
+        exchange_named_beside_a_wait: 0,
+    };
+    keeps_the_rules(
+        vec![by_staff(super::scene::VISA, &steps)],
+        &Service::ALL,
+        expected,
+    );
+}
+
+#[test]
+#[ignore = "slow: make test-all"]
 fn failed_exchange_is_named_while_another_case_waits() {
     let exchange = Operation::Exchange {
         line: 0,
