@@ -308,6 +308,7 @@ fn log_result<G>(payment: &Payment, result: &AttemptResult, attempt: &Attempt<G>
         | AttemptResult::RefundPending { .. }
         | AttemptResult::OtherRefundPending(_)
         | AttemptResult::RefundTooLarge(_)
+        | AttemptResult::MadeAgain(..)
         | AttemptResult::OtherAmount(..)
         | AttemptResult::KeyTooOld(_) => {}
         AttemptResult::Undecided { reason, .. } => {

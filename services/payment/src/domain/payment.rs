@@ -370,6 +370,22 @@ impl Payment {
         self.end_refund(None)
     }
 
+    /// Ends an operator's refund that has failed. It stays granted, and refunds outside Tercet have paid `paid_minor`.
+    pub(crate) fn owe_part(
+        &self,
+        refund: &Refund,
+        paid_minor: i64,
+        reason: Reason,
+    ) -> Option<PaymentDecision> {
+        let unpaid = refund.amount.minor().saturating_sub(paid_minor);
+        let promised = self.balance().paid_back().saturating_add(unpaid);
+        let mut after = self.clone();
+        after.goodwill_minor = self
+            .goodwill_minor
+            .max(promised.saturating_sub(self.returned_minor));
+        after.end_refund(Some(reason))
+    }
+
     /// `reason`: why the debt may grow.
     fn end_refund(&self, reason: Option<Reason>) -> Option<PaymentDecision> {
         (self.status == Status::Refunding).then(|| {
@@ -436,13 +452,7 @@ impl Payment {
                 after.with_events(outcome.into_iter().chain(debt))
             }
             Origin::Operator if reason.as_str() == REFUND_FAILED => {
-                let promised = self
-                    .balance()
-                    .paid_back()
-                    .saturating_add(refund.amount.minor());
-                let goodwill = promised.saturating_sub(self.returned_minor);
-                after.goodwill_minor = self.goodwill_minor.max(goodwill);
-                return after.end_refund(Some(reason));
+                return self.owe_part(refund, 0, reason);
             }
             Origin::Undo => after.report(reason, |reason| EventKind::RefundRefused {
                 reason,

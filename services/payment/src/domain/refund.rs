@@ -75,6 +75,29 @@ impl RefundList {
         refunds.any(|refund| refund.refund_id == Some(id) && refund.state == state)
     }
 
+    /// Whether `refund` has failed, and somebody has refunded outside Tercet since it was made. If so, how much of
+    /// that has succeeded. A refund of all that is left needs no such care, because it shrinks by itself.
+    pub(crate) fn made_again(&self, refund: &Refund) -> Option<i64> {
+        let is_own = |listed: &ListedRefund| listed.refund_id == Some(refund.id);
+        let first = self
+            .refunds
+            .iter()
+            .rposition(is_own)
+            .filter(|_| !refund.origin.takes_all())?;
+        let is_outside = |listed: &&ListedRefund| {
+            listed.refund_id.is_none() && listed.state != RefundState::Failed
+        };
+        let mut outside = self
+            .refunds
+            .iter()
+            .take(first)
+            .filter(is_outside)
+            .peekable();
+        outside.peek()?;
+        let succeeded = outside.filter(|listed| listed.state == RefundState::Succeeded);
+        Some(succeeded.fold(0, |sum, listed| listed.amount_minor.saturating_add(sum)))
+    }
+
     pub(crate) fn is_any_pending(&self) -> bool {
         let mut refunds = self.refunds.iter();
         refunds.any(|refund| refund.state == RefundState::Pending)

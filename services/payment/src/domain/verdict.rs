@@ -61,6 +61,8 @@ pub(crate) enum AttemptResult {
     },
     /// The refund was refused, and it is larger than what the customer has not got back by other means.
     RefundTooLarge(Refund),
+    /// The refund has failed, and somebody has made it again outside Tercet. So much of that has succeeded.
+    MadeAgain(Refund, i64),
     /// No refund was made under this key, and none will be. One under the next key may succeed.
     KeySpent {
         refund: Refund,
@@ -195,6 +197,15 @@ pub(crate) fn decide<'a>(
                     refused.with(Refused(refund.id))
                 }
             }
+        }
+        AttemptResult::MadeAgain(refund, paid_minor) if is_return(refund) => {
+            let reason = Reason::from_code(REFUND_FAILED);
+            Verdict::for_return(payment.owe_return(refund, *paid_minor, reason)?)
+                .with(Refused(refund.id))
+        }
+        AttemptResult::MadeAgain(refund, paid_minor) => {
+            let reason = Reason::from_code(REFUND_FAILED);
+            Verdict::new(payment.owe_part(refund, *paid_minor, reason)?).with(Refused(refund.id))
         }
         // A return gets no reply: its saga repeats the command, which refunds what is left.
         AttemptResult::RefundTooLarge(refund) => {

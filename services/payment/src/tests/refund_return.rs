@@ -97,6 +97,59 @@ async fn return_behind_a_pending_refund_reports_its_wait_once() {
 }
 
 #[tokio::test]
+async fn failed_refund_that_staff_have_made_again_is_not_repeated() {
+    // What staff refund, how that ends, whether it ends before the next attempt, and the debt that is left.
+    let cases = [
+        (500, "succeeded", false, 0),
+        (500, "succeeded", true, 0),
+        (500, "failed", false, 500),
+        (200, "succeeded", false, 300),
+        (200, "succeeded", true, 300),
+        (700, "succeeded", true, 0),
+    ];
+    for (is_return, case) in [true, false]
+        .into_iter()
+        .flat_map(|is_return| cases.map(|case| (is_return, case)))
+    {
+        let (minor, status, ends_first, owed_minor) = case;
+        let scene = Scene::with("pm_sim_refund_held").await;
+        let settle = async |status: &str| {
+            let path = format!("sim/settle_refunds/{}?status={status}", scene.saga.payment);
+            scene.sim.post(&path, "none", &[]).await;
+        };
+        if is_return {
+            scene.begin_return(500).await;
+        } else {
+            let refund = partial_refund(scene.saga, 500);
+            scene.instance.app.refund_part(refund).await.unwrap();
+        }
+        scene.step().await;
+        settle("failed").await;
+        scene.sim.refund_manually(scene.saga.payment, minor).await;
+        if ends_first {
+            settle(status).await;
+        }
+        scene.step().await;
+        scene.assert_status(scene.saga, "CHARGED").await;
+        assert_eq!(
+            scene.payment().await.owed_minor,
+            (500 - minor).max(0),
+            "{is_return} {case:?}"
+        );
+        if !ends_first {
+            settle(status).await;
+        }
+        scene.poll().await;
+        assert_eq!(
+            scene.payment().await.owed_minor,
+            owed_minor,
+            "{is_return} {case:?}"
+        );
+        assert_eq!(scene.refunds().await, [500, minor], "{is_return} {case:?}");
+    }
+}
+
+#[tokio::test]
 async fn cancel_during_a_return_gets_the_rest_and_its_own_outcome() {
     let scene = Scene::with("pm_card_visa").await;
     let command = scene.begin_return(500).await;

@@ -43,6 +43,9 @@ impl<G: Gateway> Attempt<G> {
         match refund.next_step(&listed.refunds) {
             NextStep::Finish => refunded(refund, listed),
             NextStep::Poll => pending(refund, listed),
+            _ if let Some(paid_minor) = listed.made_again(&refund) => {
+                AttemptResult::MadeAgain(refund, paid_minor)
+            }
             _ if payment.is_exceeded_by(&refund) => AttemptResult::RefundTooLarge(refund),
             NextStep::UseNextKey => AttemptResult::KeyTooOld(refund),
             NextStep::Request => self.request_refund(payment, intent, refund, listed).await,

@@ -90,7 +90,20 @@ impl Payment {
             let reply = EventKind::RefundRefused { reason, is_final };
             return self.clone().close_return([reply]);
         }
+        self.owe_return(refund, 0, reason)
+    }
+
+    /// Completes a return without its refund. Refunds outside Tercet, which a check has taken for goodwill, have paid
+    /// `paid_minor` of it.
+    pub(crate) fn owe_return(
+        &self,
+        refund: &Refund,
+        paid_minor: i64,
+        reason: Reason,
+    ) -> Option<PaymentDecision> {
         let mut after = self.with_return_counted(refund);
+        after.goodwill_minor =
+            (after.goodwill_minor - paid_minor.min(refund.amount.minor())).max(0);
         let debt = after.settle(Some(reason));
         let reply = after.return_completed(0, false, self.new_debt(&after));
         after.close_return([Some(reply), debt].into_iter().flatten())
