@@ -116,7 +116,7 @@ impl ProductFile {
         let is_whole = header.has(Column::Name) && header.has(Column::Price);
         if is_whole && options.currency.is_none() && !header.has(Column::Currency) {
             let remedy = "add --currency with the code of its prices, such as --currency EUR";
-            return Err(Problem::new("it does not state a currency", remedy).into());
+            return Err(Problem::new("it has no column for the currency", remedy).into());
         }
         let delimiter = records.delimiter();
         let mut file = Self {

@@ -254,7 +254,7 @@ fn file_without_header_or_currency_is_refused_as_a_whole() {
     for (file, expected) in [
         (
             "sku,name,price\n",
-            "it does not state a currency; add --currency",
+            "it has no column for the currency; add --currency",
         ),
         ("sku,name,cost\n", "the header in row 1 lacks price"),
         (

@@ -314,6 +314,7 @@ fn code_page_is_refused_unless_it_is_named() {
 
 #[test]
 fn heading_says_what_its_numbers_are() {
+    let euros = ["--currency", "EUR"];
     for heading in [
         "Price (EUR)",
         "Price €",
@@ -322,7 +323,7 @@ fn heading_says_what_its_numbers_are() {
         "Price*",
     ] {
         let file = format!("sku,name,{heading}\nA,Pot,5\n");
-        assert_eq!(imported(&file, &[]), ["A|Pot|500 EUR|-"], "{heading}");
+        assert_eq!(imported(&file, &euros), ["A|Pot|500 EUR|-"], "{heading}");
     }
     for (file, cause) in [
         (
@@ -336,9 +337,9 @@ fn heading_says_what_its_numbers_are() {
         ("sku,Price %\nHOOK-1,5\n", "is in % by its heading"),
         ("sku,Stock +/-\nHOOK-1,5\n", "is a change, not a count"),
     ] {
-        let refusal = refusal(file, &[]);
+        let refusal = refusal(file, &euros);
         assert!(refusal.contains(cause), "{refusal}");
     }
     let both = "sku,name,Price (USD),Price\nA,Pot,6,5\n";
-    assert_eq!(imported(both, &[]), ["A|Pot|500 EUR|-"]);
+    assert_eq!(imported(both, &euros), ["A|Pot|500 EUR|-"]);
 }
