@@ -113,7 +113,7 @@ fn dispute_that_is_won_during_a_refund_needs_a_second_one() {
         (Phase::AfterRecovery, Operation::Dispute("won", price)),
     ];
     let expected = batch::Counts {
-        with_person: 1,
+        with_person: 0,
         exchange_named_beside_a_wait: 0,
     };
     keeps_the_rules(

@@ -42,9 +42,16 @@ pub(in super::super) fn amounts(world: &World, seen: &Seen) -> Vec<Fault> {
             unpaid(world, seen, order),
         ),
     ];
+    let replacements = seen.replacements.iter().filter_map(|it| it.order.as_ref());
+    let stages: Vec<_> = replacements.map(|it| (it.state(), &it.stage)).collect();
     let wrong = amounts.into_iter().filter(|it| !it.2.contains(&it.1));
     wrong
-        .map(|(rule, shown, due)| (rule, format!("it shows {shown}, not {due:?}")))
+        .map(|(rule, shown, due)| {
+            (
+                rule,
+                format!("it shows {shown}, not {due:?}; replacements: {stages:?}"),
+            )
+        })
         .collect()
 }
 
