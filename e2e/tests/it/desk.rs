@@ -22,7 +22,7 @@ pub(crate) async fn refunds(fixture: &Fixture, order: &Order) -> Vec<i64> {
     amounts
 }
 
-async fn buy(fixture: &Fixture, card: &'static str, sku: &str, quantity: i64) -> Order {
+pub(crate) async fn buy(fixture: &Fixture, card: &'static str, sku: &str, quantity: i64) -> Order {
     let order = fixture.api.place(card, &[(sku, quantity)]).await;
     fixture.api.ended(&order.order_id).await
 }
@@ -212,8 +212,16 @@ fn count_never_offers_what_is_sold() {
         assert_eq!(fixture.tercet(&export, &[("USER", "ann")]).await.0, 0);
         let export = std::fs::read_to_string(&file).unwrap();
         assert!(export.contains(",6,no,6,4"), "{export}");
+        // Four broken vases would give the same file.
+        let (exit, output) = import(" --counted shelf").await;
+        assert!(exit == 4 && output.contains("as exported"), "{output}");
+        std::fs::write(&file, export.replace(",6,no,6,4", ",6,no,,4")).unwrap();
+        assert_eq!(import(" --counted shelf").await.0, 0);
+        assert_eq!(stock().await, (2, 4));
+        succeeds(&fixture, "stock adjust VASE 4 --reason found").await;
         for text in [
             "sku,stock\nVASE,5\n".to_owned(),
+            "sku,stock\nVASE,0\n".to_owned(),
             export.replace(",6,no,6,4", ",5,no,6,4"),
         ] {
             std::fs::write(&file, text).unwrap();

@@ -28,7 +28,7 @@ pub enum Counted {
 pub struct CountOptions {
     /// What the count includes; needed if units are sold and not yet shipped
     #[arg(long, value_name = "WHAT")]
-    counted: Option<Counted>,
+    pub counted: Option<Counted>,
 }
 
 impl CountOptions {
@@ -37,7 +37,7 @@ impl CountOptions {
         match self.counted {
             Some(Counted::Shelf) => Some(count - unshipped),
             Some(Counted::ForSale) => Some(count),
-            None => (count == 0 || unshipped == 0).then_some(count),
+            None => (unshipped == 0).then_some(count),
         }
     }
 }

@@ -7,10 +7,10 @@ use std::collections::HashMap;
 
 use tercet_client::{
     call,
-    failure::Failure,
+    failure::{Exit, Failure},
     remote::Remote,
     screen::Progress,
-    stock::{CountOptions, Unshipped},
+    stock::{CountOptions, Counted, Unshipped},
 };
 use tercet_contracts::{
     catalogue::{
@@ -67,7 +67,11 @@ impl Import {
             progress.at(summary.changed_parts.len());
         }
         if summary.ambiguous.count > 0 {
-            let failure = unshipped.ambiguity(&summary.ambiguous.list());
+            let units = summary.ambiguous.list();
+            let failure = match self.counts.counted {
+                None => unshipped.ambiguity(&units),
+                Some(_) => unedited(&units),
+            };
             return Err(failure.advise("--no-stock imports all but the counts"));
         }
         Ok(summary)
@@ -180,6 +184,12 @@ impl Import {
         let count = match item.on_hand {
             None if now == 0 && item.product.retired != Some(true) => return Stock::Lacking,
             Some(count) if Some(count) != seen => count,
+            // The export has left out the unshipped units. If as many are lost, the shelf's count looks unedited.
+            Some(count)
+                if count == now && unshipped > 0 && self.counts.counted == Some(Counted::Shelf) =>
+            {
+                return Stock::Ambiguous { unshipped };
+            }
             _ => return Stock::Kept,
         };
         let on_hand = self.counts.on_hand(count, unshipped);
@@ -220,6 +230,16 @@ impl Import {
         let results = with_backoff(call).await?.results.into_iter();
         Ok(results.map(|it| (it.sku.clone(), it)).collect())
     }
+}
+
+/// Refuses counts that are still those of the export, which leaves out these units.
+fn unedited(units: &str) -> Failure {
+    let what = format!(
+        "nothing was changed, because some counts are as exported, so it is unknown whether they include {units}: these are sold and not yet shipped"
+    );
+    Failure::new(Exit::Refused, what)
+        .advise("delete the rows that you have not counted")
+        .advise("if you have counted one, empty its cell in the column \"stock at export\"")
 }
 
 fn next_batch<T>(items: &mut impl Iterator<Item = anyhow::Result<T>>) -> anyhow::Result<Vec<T>> {
