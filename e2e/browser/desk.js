@@ -67,7 +67,7 @@ async function twoPreviews(me, other, { order }) {
   assert.doesNotMatch(await me.text(), /_minor|INVALID|ReturnLines/);
   await me.type("Amount", "19");
   await me.press("Review again");
-  await me.reads("The customer has already got 5.00 EUR back without a return");
+  await me.reads("Without a return, the customer has already got or is owed 5.00 EUR");
   await other.visit(me.page.url());
   await me.confirm("Take the return");
   await other.confirm("Take the return");

@@ -81,7 +81,7 @@ Operator.run(async (stranger, scene, open) => {
     await route.fulfill({ json: { ...order, withdrawnMinor: "200", isReturnRefused: true } });
   });
   await passed.waitsFor("Your return was not possible");
-  await passed.reads("Paid back by our staff or your bank\n€2.00");
+  await passed.reads("Refunded by our staff, or disputed\n€2.00");
   await stranger.visit("/?order=WEB-unknown");
   await stranger.waitsFor("We cannot find this order");
   await passed.press("Back to the shop");

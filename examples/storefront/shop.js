@@ -114,7 +114,7 @@ function showOrder(path, order) {
   $("again").hidden = order.state !== "STATE_CANCELLED" || !Object.keys(load().quantities).length;
   $("reference").textContent = `Order ${order.reference}`;
   showBill($("receipt"), order.lines, order.totalMinor, order.currency);
-  for (const [name, minor] of [["Refunded", order.refundedMinor], ["Paid back by our staff or your bank", order.withdrawnMinor], ["We still owe you", order.owedMinor]]) {
+  for (const [name, minor] of [["Refunded", order.refundedMinor], ["Refunded by our staff, or disputed", order.withdrawnMinor], ["We still owe you", order.owedMinor]]) {
     if (minor > 0) $("receipt").append(make("dt", name), make("dd", money(minor, order.currency)));
   }
   $("parcels").textContent = order.parcels.map((it) => `Your parcel ${it.trackingNumber ?? ""} ${PARCELS[it.state]}.`).join(" ");

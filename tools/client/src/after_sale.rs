@@ -271,31 +271,6 @@ pub fn is_return_completed(taken: &ReturnView) -> Result<bool, Failure> {
     Err(Failure::new(Exit::Refused, what))
 }
 
-/// The return that precedes a cancel, so that these units are refunded and not restocked.
-pub fn write_off(
-    order: &OrderView,
-    lines: Vec<pb::Units>,
-) -> Result<pb::ReturnLinesRequest, Failure> {
-    if order.is_with_warehouse() {
-        let what = "the warehouse has the order, so it cannot be cancelled: take a return instead";
-        return Err(Failure::new(Exit::Refused, what));
-    }
-    Ok(pb::ReturnLinesRequest {
-        order_id: order.order_id.clone(),
-        lines,
-        unsellable: true,
-        unshipped: true,
-        ..Default::default()
-    })
-}
-
-/// The failure of a cancel whose [`write_off`] has not ended in time.
-pub fn write_off_is_pending() -> Failure {
-    let what = "the order is not cancelled yet, because the refund of the unsellable units is still running: \
-                cancel the rest when that has ended";
-    Failure::new(Exit::Refused, what)
-}
-
 /// A connection that breaks during a call gives [`Exit::Failed`], although the order may exist.
 fn unknown_unless_refused(mut failure: Failure) -> Failure {
     if failure.is_outcome_unknown() || failure.has_reason("IDEMPOTENCY_KEY_IN_FLIGHT") {

@@ -27,3 +27,4 @@ pub mod target;
 pub mod textfile;
 pub mod timeline;
 pub mod view;
+pub mod write_off;

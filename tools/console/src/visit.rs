@@ -40,6 +40,8 @@ pub(crate) struct Visit {
     headers: HeaderMap,
     /// The query of a GET, or the form of a POST. Without empty values.
     pub(crate) parameters: Vec<(String, String)>,
+    /// The others.
+    pub(crate) blanks: Vec<(String, String)>,
 }
 
 impl<S: Sync> FromRequestParts<S> for Visit {
@@ -57,9 +59,9 @@ impl Visit {
     pub(crate) fn new(console: Arc<Console>, parts: &Parts, form: &[u8]) -> Self {
         let query = parts.uri.query().unwrap_or_default().as_bytes();
         let parameters = form_urlencoded::parse(if parts.method.is_safe() { query } else { form });
-        let parameters = parameters
+        let (blanks, parameters) = parameters
             .into_owned()
-            .filter(|(_, value)| !value.is_empty());
+            .partition(|(_, value)| value.is_empty());
         let session = console
             .sessions
             .find(&cookie(&parts.headers, sessions::COOKIE));
@@ -76,7 +78,8 @@ impl Visit {
             uri: parts.uri.clone(),
             method: parts.method.clone(),
             headers: parts.headers.clone(),
-            parameters: parameters.collect(),
+            parameters,
+            blanks,
         }
     }
 

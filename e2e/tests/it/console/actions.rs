@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
+use tercet_contracts::order::v1::Order;
 use tercet_harness::stack::Part;
 use tercet_testbed::{eventually, local::free_port};
 
 use super::{Console, for_an_outage, hidden, http, pages::scene};
 use crate::{
+    desk::{buy, refunds},
     fixture::{self, FINISHES_WITHIN, Fixture, receiver::SECRET},
     recover::scene::run,
 };
@@ -234,7 +236,7 @@ fn previews_that_two_consoles_confirm_at_once_pay_once() {
         fixture
             .payment_when(&order, |payment| payment.refunded_minor == 2_000)
             .await;
-        assert_eq!(crate::desk::refunds(&fixture, &order).await, [100, 1_900]);
+        assert_eq!(refunds(&fixture, &order).await, [100, 1_900]);
         let (_, stock) = run(&fixture, "stock get MUG-STONE").await;
         assert_eq!(stock["on_hand"], 500 - 4 + 1 - 1 + 100);
         for entry in entries(&fixture)
@@ -282,9 +284,109 @@ fn desk_shows_what_happened_and_keeps_what_was_typed() {
         let console = Console::start(&fixture, &[]).await;
         console.browse(&browser, "desk.js", scene).await;
         let expected: [&[i64]; 4] = [&[500, 1_900], &[1_900, 3_800], &[], &[500]];
-        for (order, refunds) in orders.iter().zip(expected) {
-            assert_eq!(crate::desk::refunds(&fixture, order).await, refunds);
+        for (order, amounts) in orders.iter().zip(expected) {
+            assert_eq!(refunds(&fixture, order).await, amounts);
         }
+        drop(console);
+        fixture.close().await;
+    });
+}
+
+#[test]
+fn cancel_that_is_half_done_refunds_its_unsellable_units_once() {
+    fixture::run(async {
+        let fixture = Fixture::start("console-half-done", |options| options).await;
+        let order = buy(&fixture, "pm_sim_refund_held", "MUG-STONE", 3).await;
+        let console = Console::start(&fixture, &[]).await;
+        let link = format!("cancel-order?id={}&units.MUG-STONE=1", order.order_id);
+        let (_, page) = Form::open(&console, &link).await.send(&console).await;
+        assert!(page.contains("not cancelled yet"), "{page}");
+        let settle = async || {
+            let path = format!("sim/settle_refunds/{}", order.payment_id);
+            fixture.post_to_processor(&path, &[]).await;
+            run(&fixture, &format!("payment check {}", order.payment_id)).await;
+            fixture.all_ended(FINISHES_WITHIN).await;
+        };
+        settle().await;
+        let other = format!("order cancel {} --unsellable MUG-STONE=2", order.order_id);
+        let (exit, refusal) = run(&fixture, &other).await;
+        assert!(
+            exit == 4 && refusal.to_string().contains("an earlier attempt"),
+            "{refusal}"
+        );
+        let answer = Form::open(&console, &link).await.send(&console).await;
+        assert_eq!(answer, (303, "running".to_owned()));
+        settle().await;
+        assert_eq!(refunds(&fixture, &order).await, [1_900, 3_800]);
+        assert_eq!(run(&fixture, "stock get MUG-STONE").await.1["on_hand"], 499);
+
+        let replaced = buy(&fixture, "pm_card_visa", "MUG-STONE", 3).await;
+        run(
+            &fixture,
+            &format!("order replace {} MUG-STONE", replaced.order_id),
+        )
+        .await;
+        let cancel = format!("order cancel {} --unsellable MUG-STONE", replaced.order_id);
+        let (exit, refusal) = run(&fixture, &cancel).await;
+        assert!(
+            exit == 4 && refusal.to_string().contains("has a replacement"),
+            "{refusal}"
+        );
+        assert_eq!(refunds(&fixture, &replaced).await, [0; 0]);
+        drop(console);
+        fixture.close().await;
+    });
+}
+
+#[test]
+fn return_says_what_is_owed_before_and_after_it() {
+    fixture::run(async {
+        let fixture = Fixture::start("console-owed", |options| options).await;
+        let console = Console::start(&fixture, &[]).await;
+        let read = async |path: &str| {
+            let page = http().get(format!("{}/{path}", console.url)).send().await;
+            page.unwrap().text().await.unwrap()
+        };
+        let link = |order: &Order| format!("return-lines?id={}&units.MUG-STONE=1", order.order_id);
+
+        let owed = buy(&fixture, "pm_card_visa", "MUG-STONE", 2).await;
+        run(
+            &fixture,
+            &format!("payment refund {} 19 --reason broken", owed.payment_id),
+        )
+        .await;
+        fixture.fail_refunds(&owed).await;
+        run(&fixture, &format!("payment check {}", owed.payment_id)).await;
+        let page = read(&format!("actions/{}", link(&owed))).await;
+        assert!(page.contains("got or is owed 19.00 EUR"), "{page}");
+        let page = read(&format!("actions/{}", link(&owed).trim_end_matches('1'))).await;
+        assert!(
+            page.contains("the return is empty") && hidden(&page, "units.MUG-STONE") == Some(""),
+            "{page}"
+        );
+
+        let failing = buy(&fixture, "pm_sim_refund_fails", "MUG-STONE", 2).await;
+        Form::open(&console, &link(&failing))
+            .await
+            .send(&console)
+            .await;
+        fixture.all_ended(FINISHES_WITHIN).await;
+        let page = read(&format!("orders/{}?done=now", failing.order_id)).await;
+        assert!(
+            page.contains("Done, but the customer is still owed"),
+            "{page}"
+        );
+        let entry = &entries(&fixture).await[0];
+        assert!(entry.to_string().contains("done, with a debt"), "{entry}");
+        for order in [&owed, &failing] {
+            fixture.repay_part(order, 1_900).await;
+        }
+        let page = read(&format!("actions/{}", link(&failing))).await;
+        assert!(
+            page.contains("Take the return") && !page.contains("Without a return"),
+            "{page}"
+        );
+        assert_eq!(refunds(&fixture, &failing).await, [0; 0]);
         drop(console);
         fixture.close().await;
     });

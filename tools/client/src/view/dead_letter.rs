@@ -85,7 +85,7 @@ impl WholeDeadLetterView {
             ("error", style.bad(&letter.error)),
             ("read from", position),
             ("moved here", clock(letter.park_time.as_deref())),
-            ("handled", clock(letter.redrive_time.as_deref())),
+            ("closed", clock(letter.redrive_time.as_deref())),
             ("key", self.key.clone()),
         ];
         let headers = self.headers.iter();
@@ -102,7 +102,7 @@ impl WholeDeadLetterView {
 }
 
 impl Record for DeadLetterView {
-    const HEADINGS: &'static [&'static str] = &["NO", "TYPE", "ERROR", "MOVED HERE", "HANDLED"];
+    const HEADINGS: &'static [&'static str] = &["NO", "TYPE", "ERROR", "MOVED HERE", "CLOSED"];
     const EMPTY: &'static str = "no dead letters";
 
     fn cells(&self) -> Vec<(String, Tone)> {

@@ -207,7 +207,7 @@ pub(super) async fn take_back<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failur
         &order,
         ("Take the return", &effect),
         command,
-        send_return(form, message),
+        send_return(form, message, &form.key),
     );
     plan.facts.splice(..0, facts);
     add_earlier_refunds(form, &order, &mut plan).await?;
@@ -218,10 +218,11 @@ pub(super) async fn take_back<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failur
 pub(super) async fn send_return(
     form: &Form<'_>,
     message: pb::ReturnLinesRequest,
+    key: &str,
 ) -> Result<Outcome, Failure> {
     let (remote, message) = (&form.visit.remotes.order, &message);
     let has_ended = move || async move {
-        let request = signed(form, remote.keyed(message.clone(), &form.key)?);
+        let request = signed(form, remote.keyed(message.clone(), key)?);
         let answer = send!(remote, order_service.return_lines, request).await?;
         is_return_completed(&ReturnView::from(required(answer.order_return, "return")?))
     };
@@ -242,24 +243,22 @@ async fn add_earlier_refunds(
     let gone = payment.refunded_minor
         + payment.repaid_minor
         + payment.pending_refund_minor
-        + payment.charged_back_minor;
-    let by_returns: i64 = order
-        .returns
-        .iter()
-        .map(|taken| taken.refunded_minor + taken.owed_minor)
-        .sum();
+        + payment.charged_back_minor
+        + payment.owed_minor;
+    let accepted = order.returns.iter().filter(|taken| taken.reason.is_empty());
+    let by_returns: i64 = accepted.map(|taken| taken.amount_minor).sum();
     plan.facts.push((
         "Left of the charge",
-        sum((payment.captured_minor - gone - payment.owed_minor).max(0)),
+        sum((payment.captured_minor - gone).max(0)),
     ));
     if gone > by_returns {
-        let effect = if payment.charged_back_minor > 0 {
-            "A lost dispute counts as this refund, so the customer gets only what exceeds it."
+        let dispute = if payment.charged_back_minor > 0 {
+            " A lost dispute that has paid for no earlier return counts as this refund in any case."
         } else {
-            "If that was for these goods, enter a lower amount."
+            ""
         };
         plan.warning = Some(format!(
-            "The customer has already got {} back without a return. {effect}",
+            "Without a return, the customer has already got or is owed {}. If that was for these goods, enter a lower amount.{dispute}",
             sum(gone - by_returns)
         ));
     }

@@ -25,9 +25,14 @@ pub(super) fn page(visit: &Visit, action: &str, failure: Failure) -> Page {
 
 /// The action's own parameters. One without a label is not shown.
 pub(super) fn fields(visit: &Visit, action: &str) -> Vec<Value> {
+    let blanks = visit
+        .blanks
+        .iter()
+        .filter(|(name, _)| name.starts_with(UNITS));
     let own = visit
         .parameters
         .iter()
+        .chain(blanks)
         .filter(|(name, _)| !OF_CONFIRMATION.contains(&name.as_str()));
     let field = |(name, value): &(String, String)| json!({ "name": name, "value": value, "label": label(action, name) });
     own.map(field).collect()

@@ -1,11 +1,11 @@
 //! Cancel an order, and rebuild the history of all orders.
 
 use tercet_client::{
-    after_sale::{write_off, write_off_is_pending},
     call,
     failure::{Exit, Failure},
     send,
     view::OrderView,
+    write_off::WriteOff,
 };
 use tercet_contracts::order::v1::{self as pb, order::State};
 
@@ -28,14 +28,9 @@ pub(super) async fn cancel<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> 
         ("Not restocked", goods(&order, &unsellable)),
     ];
     let first = (!unsellable.is_empty())
-        .then(|| write_off(&order, unsellable))
+        .then(|| WriteOff::new(&order, unsellable))
         .transpose()?;
-    let call = async move {
-        if let Some(message) = first
-            && send_return(form, message).await? == Outcome::Running
-        {
-            return Err(write_off_is_pending());
-        }
+    let cancel = async move {
         let order_id = form.id.to_owned();
         let request = signed(
             form,
@@ -46,6 +41,14 @@ pub(super) async fn cancel<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> 
             move || async move { is_cancelled(&orders::fetch(form.visit, form.id).await?) },
         )
         .await
+    };
+    let call = async move {
+        let Some(first) = first else {
+            return cancel.await;
+        };
+        let outcome = send_return(form, first.request, &first.key).await;
+        WriteOff::check(outcome.map(|outcome| outcome != Outcome::Running))?;
+        cancel.await.map_err(WriteOff::stays)
     };
     let effect = "Cancels the order in the name of the shop: any charge is refunded, and the stock is returned.";
     let mut plan = plan_for(form, &order, ("Cancel the order", effect), command, call);

@@ -125,6 +125,7 @@ pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
         "orders": related,
         "is_live": is_changing(&order) || is_running,
         "is_running": is_running,
+        "has_debt": payment.iter().flatten().any(|details| details.payment.owed_minor > 0),
         "because": order.cancel_reason.as_ref().map(wording::because),
         "sagas": sagas.iter().rev().map(|whole| saga_card::of(&visit, whole, Some(records.calls))).collect::<Vec<_>>(),
         "remedies": sagas.iter().rev().filter_map(|whole| remedy(&whole.saga, is_captured)).collect::<Vec<_>>(),

@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use tercet_client::{
     admin::{AcceptRestored, OrderFilter},
-    after_sale::{is_return_completed, parse_units, write_off, write_off_is_pending},
+    after_sale::{is_return_completed, parse_units},
     amount, call,
     failure::{Exit, Failure},
     references,
@@ -14,6 +14,7 @@ use tercet_client::{
     settings::Global,
     settings::parse_name,
     view::{CancelView, OrderView, money},
+    write_off::WriteOff,
 };
 use tercet_contracts::order::v1::{self as pb, OrderLine, PlaceOrderRequest, Units, order::State};
 use tokio::time::{Instant, sleep};
@@ -225,21 +226,26 @@ impl Cancel {
         let remote = &self.restored.apply(remote);
         let key = key(self.key, screen);
         let order_id = self.order_id.clone();
-        if !self.unsellable.is_empty() {
+        let has_write_off = !self.unsellable.is_empty();
+        if has_write_off {
             let order = OrderView::fetch(remote, order_id.clone()).await?;
-            let request = remote.keyed(write_off(&order, self.unsellable)?, &key)?;
+            let first = WriteOff::new(&order, self.unsellable)?;
+            let reason = self.reason.as_deref().unwrap_or_default();
             let request = with_operator(
-                request,
+                remote.keyed(first.request, &first.key)?,
                 &self.actor,
-                self.reason.as_deref().unwrap_or_default(),
+                reason,
             );
-            let (_, taken) = take_back(remote, &request)
-                .await
-                .map_err(|failure| with_key(failure, &key))?;
-            is_return_completed(&taken)?
-                .then_some(())
-                .ok_or_else(write_off_is_pending)?;
+            let answer = take_back(remote, &request).await;
+            WriteOff::check(answer.and_then(|(_, taken)| is_return_completed(&taken)))?;
         }
+        let explain = |failure| {
+            if has_write_off {
+                WriteOff::stays(failure)
+            } else {
+                failure
+            }
+        };
         let mut request = remote.keyed(pb::CancelOrderRequest { order_id }, &key)?;
         if self.reason.is_some() || self.restored.accept_restored {
             let reason = self.reason.as_deref().unwrap_or_default();
@@ -247,11 +253,12 @@ impl Cancel {
         }
         let cancel = || async { remote.order_service().cancel_order(copy(&request)).await };
         let answer = reconnecting(cancel).await;
-        let answer = answer.map_err(|it| with_key(remote.failure("CancelOrder", &it), &key))?;
+        let answer =
+            answer.map_err(|it| explain(with_key(remote.failure("CancelOrder", &it), &key)))?;
         let order = OrderView::of(answer.into_inner().order)?;
         if self.watch {
             let ended = watch(remote, screen, &self.order_id).await?;
-            return check_end(&ended, State::Cancelled);
+            return check_end(&ended, State::Cancelled).map_err(explain);
         }
         screen.one(&order, OrderView::draw_short);
         if !order.has_ended() {

@@ -47,8 +47,10 @@ const AUDIT_LOG: &str = "
                AND ($2 IN ('', target) OR strpos(target || detail, $5::uuid::text) > 0)
              ORDER BY at DESC FETCH FIRST $4 ROWS WITH TIES) AS entries
       LEFT JOIN LATERAL (
-            SELECT CASE status WHEN 'COMPLETED' THEN 'done' WHEN 'RUNNING' THEN 'still running'
-                               ELSE format('failed (%s)', failure->>'reason') END AS result
+            SELECT CASE WHEN status = 'RUNNING' THEN 'still running'
+                        WHEN status = 'COMPLETED' AND (learned->>'owed_minor')::bigint > 0 THEN 'done, with a debt in place of the refund'
+                        WHEN status = 'COMPLETED' THEN 'done'
+                        ELSE format('failed (%s)', failure->>'reason') END AS result
               FROM sagas WHERE id = coalesce((SELECT saga_id FROM orders WHERE id = started), started)) AS saga ON true
      UNION ALL (SELECT at, actor, action, coalesce(subject_id, saga_id)::text, reason,
                        format('saga %s at version %s', saga_id, i.version)
