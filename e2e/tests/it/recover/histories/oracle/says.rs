@@ -18,7 +18,7 @@ pub(in super::super) fn amounts(world: &World, seen: &Seen) -> Vec<Fault> {
     let Some(order) = seen
         .order
         .as_ref()
-        .filter(|it| !is_running(it) && !is_with_person(world, seen))
+        .filter(|_| !is_any_running(seen) && !is_with_person(world, seen))
     else {
         return Vec::new();
     };
@@ -42,16 +42,9 @@ pub(in super::super) fn amounts(world: &World, seen: &Seen) -> Vec<Fault> {
             unpaid(world, seen, order),
         ),
     ];
-    let replacements = seen.replacements.iter().filter_map(|it| it.order.as_ref());
-    let stages: Vec<_> = replacements.map(|it| (it.state(), &it.stage)).collect();
     let wrong = amounts.into_iter().filter(|it| !it.2.contains(&it.1));
     wrong
-        .map(|(rule, shown, due)| {
-            (
-                rule,
-                format!("it shows {shown}, not {due:?}; replacements: {stages:?}"),
-            )
-        })
+        .map(|(rule, shown, due)| (rule, format!("it shows {shown}, not {due:?}")))
         .collect()
 }
 
@@ -72,7 +65,7 @@ pub(in super::super) fn claim(
         unpaid = order.total_minor * i64::from(!customer.has_unlinked_return)..=order.total_minor;
     }
     let rule = match refusal {
-        _ if is_running(order) || is_with_person(world, seen) => return None,
+        _ if is_any_running(seen) || is_with_person(world, seen) => return None,
         None if *unpaid.start() > 0 => Rule::UnpaidOrderIsClaimed,
         Some(_) if *unpaid.end() == 0 => Rule::PaidOrderIsRefused,
         _ => return None,
@@ -81,6 +74,13 @@ pub(in super::super) fn claim(
         rule,
         format!("{unpaid:?} is unpaid, and the refusal is {refusal:?}"),
     ))
+}
+
+/// The order or a replacement. An original counts its replacement until that one's cancel has ended, which can wait out
+/// a backoff after a recovery.
+fn is_any_running(seen: &Seen) -> bool {
+    let all = [seen].into_iter().chain(&seen.replacements);
+    all.filter_map(|shown| shown.order.as_ref()).any(is_running)
 }
 
 /// An order waits only for its bank, also without Kafka.
