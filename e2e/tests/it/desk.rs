@@ -212,13 +212,6 @@ fn count_never_offers_what_is_sold() {
         assert_eq!(fixture.tercet(&export, &[("USER", "ann")]).await.0, 0);
         let export = std::fs::read_to_string(&file).unwrap();
         assert!(export.contains(",6,no,6,4"), "{export}");
-        // Four broken vases would give the same file.
-        let (exit, output) = import(" --counted shelf").await;
-        assert!(exit == 4 && output.contains("as exported"), "{output}");
-        std::fs::write(&file, export.replace(",6,no,6,4", ",6,no,,4")).unwrap();
-        assert_eq!(import(" --counted shelf").await.0, 0);
-        assert_eq!(stock().await, (2, 4));
-        succeeds(&fixture, "stock adjust VASE 4 --reason found").await;
         for text in [
             "sku,stock\nVASE,5\n".to_owned(),
             "sku,stock\nVASE,0\n".to_owned(),
@@ -268,6 +261,36 @@ fn count_never_offers_what_is_sold() {
             exit == 3 && refusal.to_string().contains("did you mean VASE?"),
             "{refusal}"
         );
+        fixture.close().await;
+    });
+}
+
+#[test]
+fn shelf_count_that_equals_the_exported_stock_is_not_skipped() {
+    fixture::run(async {
+        let fixture = Fixture::start("desk-equal", |options| options).await;
+        fixture.api.offer("VASE", 10).await;
+        buy(&fixture, "pm_card_visa", "VASE", 4).await;
+        let file = fixture.stack.directory().join("count.csv");
+        let import = format!("product import {} --yes --counted shelf", file.display());
+        // Four vases have broken.
+        for (exported, exit, on_hand) in [("6", 4, 6), ("", 0, 2)] {
+            std::fs::write(
+                &file,
+                format!("sku,stock,stock at export\nVASE,6,{exported}\n"),
+            )
+            .unwrap();
+            let (code, output) = fixture.tercet(&import, &[("USER", "ann")]).await;
+            assert_eq!(
+                (code, output.contains("as exported")),
+                (exit, exit != 0),
+                "{output}"
+            );
+            assert_eq!(
+                succeeds(&fixture, "stock get VASE").await["on_hand"],
+                on_hand
+            );
+        }
         fixture.close().await;
     });
 }

@@ -198,15 +198,7 @@ pub(crate) fn decide<'a>(
                 }
             }
         }
-        AttemptResult::MadeAgain(refund, paid_minor) if is_return(refund) => {
-            let reason = Reason::from_code(REFUND_FAILED);
-            Verdict::for_return(payment.owe_return(refund, *paid_minor, reason)?)
-                .with(Refused(refund.id))
-        }
-        AttemptResult::MadeAgain(refund, paid_minor) => {
-            let reason = Reason::from_code(REFUND_FAILED);
-            Verdict::new(payment.owe_part(refund, *paid_minor, reason)?).with(Refused(refund.id))
-        }
+        AttemptResult::MadeAgain(refund, paid_minor) => made_again(payment, refund, *paid_minor)?,
         // A return gets no reply: its saga repeats the command, which refunds what is left.
         AttemptResult::RefundTooLarge(refund) => {
             Verdict::new(payment.drop_refund()?).with(Refused(refund.id))
@@ -217,6 +209,16 @@ pub(crate) fn decide<'a>(
         AttemptResult::KeyTooOld(refund) => unchanged().with(NextKey(refund)),
         AttemptResult::OtherAmount(id, minor) => unchanged().with(Amount(*id, *minor)),
     })
+}
+
+fn made_again(payment: &Payment, refund: &Refund, paid_minor: i64) -> Option<Verdict<'static>> {
+    let reason = Reason::from_code(REFUND_FAILED);
+    let verdict = if refund.origin == Origin::Return {
+        Verdict::for_return(payment.owe_return(refund, paid_minor, reason)?)
+    } else {
+        Verdict::new(payment.owe_part(refund, paid_minor, reason)?)
+    };
+    Some(verdict.with(RefundChange::Refused(refund.id)))
 }
 
 fn keys_spent(refund: &Refund) -> i32 {

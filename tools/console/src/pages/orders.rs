@@ -114,9 +114,7 @@ pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
             .map_or(&[], |it| &it.gateway_calls),
         actions: &actions.concat(),
     };
-    let is_captured = payment
-        .as_ref()
-        .is_none_or(|it| it.iter().any(has_captured));
+    let is_captured = payment.iter().all(|it| it.iter().any(has_captured));
     let is_running = is_running(&order, &related);
     let payment = payment.clone().map(|it| it.map(PaymentDetails::from));
     let data = json!({
@@ -125,7 +123,6 @@ pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
         "orders": related,
         "is_live": is_changing(&order) || is_running,
         "is_running": is_running,
-        "has_debt": payment.iter().flatten().any(|details| details.payment.owed_minor > 0),
         "because": order.cancel_reason.as_ref().map(wording::because),
         "sagas": sagas.iter().rev().map(|whole| saga_card::of(&visit, whole, Some(records.calls))).collect::<Vec<_>>(),
         "remedies": sagas.iter().rev().filter_map(|whole| remedy(&whole.saga, is_captured)).collect::<Vec<_>>(),

@@ -334,6 +334,39 @@ impl<const IS_PIVOT: bool> Saga for Payout<IS_PIVOT> {
     }
 }
 
+async fn close_or_skip(sagas: &Running, saga_id: Uuid, closes: bool) {
+    let mut admin = SagaAdminServiceClient::new(channel(&sagas.url()).unwrap());
+    eventually("the operator ends it", TIMEOUT, async || {
+        let wish = Some(pb::Wish {
+            actor: "operator".to_owned(),
+            reason: "settled by hand".to_owned(),
+            expected_version: sagas.saga(saga_id).await.unwrap().version,
+        });
+        let saga_id = saga_id.to_string();
+        if closes {
+            let end = pb::close_saga_request::End::Undone.into();
+            let close = pb::CloseSagaRequest {
+                saga_id,
+                wish,
+                end,
+                ..Default::default()
+            };
+            admin
+                .close_saga(request(close, TIMEOUT))
+                .await
+                .ok()
+                .map(drop)
+        } else {
+            admin
+                .skip_step(request(pb::SkipStepRequest { saga_id, wish }, TIMEOUT))
+                .await
+                .ok()
+                .map(drop)
+        }
+    })
+    .await;
+}
+
 /// Closes the saga at its pivot, or skips the step after it, while the courier answers "not now".
 async fn end_by_hand<const IS_PIVOT: bool>() {
     let market = Market::new().await;
@@ -371,36 +404,7 @@ async fn end_by_hand<const IS_PIVOT: bool>() {
     })
     .await;
 
-    let mut admin = SagaAdminServiceClient::new(channel(&sagas.url()).unwrap());
-    eventually("the operator ends it", TIMEOUT, async || {
-        let wish = Some(pb::Wish {
-            actor: "operator".to_owned(),
-            reason: "settled by hand".to_owned(),
-            expected_version: sagas.saga(saga_id).await.unwrap().version,
-        });
-        let saga_id = saga_id.to_string();
-        if IS_PIVOT {
-            let end = pb::close_saga_request::End::Undone.into();
-            let close = pb::CloseSagaRequest {
-                saga_id,
-                wish,
-                end,
-                ..Default::default()
-            };
-            admin
-                .close_saga(request(close, TIMEOUT))
-                .await
-                .ok()
-                .map(drop)
-        } else {
-            admin
-                .skip_step(request(pb::SkipStepRequest { saga_id, wish }, TIMEOUT))
-                .await
-                .ok()
-                .map(drop)
-        }
-    })
-    .await;
+    close_or_skip(&sagas, saga_id, IS_PIVOT).await;
     let running = "SELECT NOT EXISTS (SELECT FROM outside_calls WHERE running_until IS NOT NULL)";
     eventually("no earlier attempt is running", TIMEOUT, async || {
         let is_quiet: bool = sqlx::query_scalar(running)
