@@ -91,7 +91,8 @@ impl Hash for Payment {
         let Self {
             status, captured_minor, refunded_minor, owed_minor, gateway_intent_id, undo, is_reopened, reported_reason,
             id: _, order_id: _, amount: _, refund_failure: _, repaid_minor: _, disputed_minor: _, charged_back_minor: _,
-            returned_minor: _, returning_minor: _, goodwill_minor: _, delayed_refund_minor: _, pending_outside_minor: _,
+            returned_minor: _, returning_minor: _, earlier_goodwill_minor: _,
+            goodwill_minor: _, delayed_refund_minor: _, pending_outside_minor: _,
             version: _, created_at: _, updated_at: _,
             decline_reason, // its text is only passed on
         } = self;

@@ -47,6 +47,7 @@ impl Payments {
             refunded_minor: 0,
             returned_minor: 0,
             returning_minor: 0,
+            earlier_goodwill_minor: 0,
             goodwill_minor: 0,
             delayed_refund_minor: 0,
             pending_outside_minor: 0,

@@ -30,6 +30,8 @@ pub(crate) struct Payment {
     pub returning_minor: i64,
     /// See [`Balance::goodwill`].
     pub goodwill_minor: i64,
+    /// The goodwill when the latest return's refund began.
+    pub earlier_goodwill_minor: i64,
     /// An operator's open refund, once an attempt has not ended it.
     pub delayed_refund_minor: i64,
     /// The pending refunds that the latest check has found, and that no worker is making.
@@ -383,6 +385,7 @@ impl Payment {
         after.goodwill_minor = self
             .goodwill_minor
             .max(promised.saturating_sub(self.returned_minor));
+        after.refund_failure.get_or_insert_with(|| reason.clone());
         after.end_refund(Some(reason))
     }
 

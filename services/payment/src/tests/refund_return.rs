@@ -145,8 +145,40 @@ async fn failed_refund_that_staff_have_made_again_is_not_repeated() {
             owed_minor,
             "{is_return} {case:?}"
         );
+        let again = partial_refund(scene.saga, owed_minor + 1);
+        let refusal = scene.instance.app.refund_part(again).await.unwrap_err();
+        assert!(format!("{refusal:?}").contains("BeyondDebt"), "{refusal:?}");
         assert_eq!(scene.refunds().await, [500, minor], "{is_return} {case:?}");
     }
+}
+
+#[tokio::test]
+async fn outside_refund_that_pays_an_earlier_debt_leaves_earlier_goodwill() {
+    let scene = Scene::with("pm_sim_refund_held").await;
+    let settle = async |status: &str| {
+        let path = format!("sim/settle_refunds/{}?status={status}", scene.saga.payment);
+        scene.sim.post(&path, "none", &[]).await;
+    };
+    scene.sim.refund_manually(scene.saga.payment, 100).await;
+    settle("succeeded").await;
+    scene.poll().await;
+    // Staff make the first return's refund again in vain, and pay that debt while the second one fails.
+    for status in ["failed", "succeeded"] {
+        scene.begin_return(300).await;
+        scene.step().await;
+        settle("failed").await;
+        scene.sim.refund_manually(scene.saga.payment, 300).await;
+        if status == "failed" {
+            scene.step().await;
+        }
+        settle(status).await;
+        if status == "succeeded" {
+            scene.step().await;
+        }
+        scene.poll().await;
+        assert_eq!(scene.payment().await.owed_minor, 300, "{status}");
+    }
+    assert_eq!(scene.refunds().await, [100, 300, 300, 300, 300]);
 }
 
 #[tokio::test]

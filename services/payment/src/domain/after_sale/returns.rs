@@ -53,6 +53,7 @@ impl Payment {
         let mut after = self.start_refund(amount)?;
         after.reported_reason = None;
         after.returning_minor = share_minor;
+        after.earlier_goodwill_minor = self.goodwill_minor;
         Ok(after)
     }
 
@@ -93,8 +94,8 @@ impl Payment {
         self.owe_return(refund, 0, reason)
     }
 
-    /// Completes a return without its refund. Refunds outside Tercet, which a check has taken for goodwill, have paid
-    /// `paid_minor` of it.
+    /// Completes a return without its refund. Refunds outside Tercet have paid `paid_minor` since that began. A check has
+    /// taken them for goodwill, as far as they have paid no earlier debt.
     pub(crate) fn owe_return(
         &self,
         refund: &Refund,
@@ -102,8 +103,10 @@ impl Payment {
         reason: Reason,
     ) -> Option<PaymentDecision> {
         let mut after = self.with_return_counted(refund);
-        after.goodwill_minor =
-            (after.goodwill_minor - paid_minor.min(refund.amount.minor())).max(0);
+        let new_goodwill = (after.goodwill_minor - self.earlier_goodwill_minor).max(0);
+        after.goodwill_minor -= paid_minor.min(refund.amount.minor()).min(new_goodwill);
+        // Also without a debt, so that an operator's refund does not pay it once more.
+        after.refund_failure.get_or_insert_with(|| reason.clone());
         let debt = after.settle(Some(reason));
         let reply = after.return_completed(0, false, self.new_debt(&after));
         after.close_return([Some(reply), debt].into_iter().flatten())

@@ -22,6 +22,7 @@ pub(crate) fn payment(status: Status, is_undone: bool) -> Payment {
         refunded_minor: if status == Status::Refunded { 3_680 } else { 0 },
         returned_minor: 0,
         returning_minor: 0,
+        earlier_goodwill_minor: 0,
         goodwill_minor: 0,
         delayed_refund_minor: 0,
         pending_outside_minor: 0,

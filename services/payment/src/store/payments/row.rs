@@ -66,6 +66,7 @@ macro_rules! columns {
          created_at < now() - interval '23 hours' AS create_key_is_old,
          reference, hold, return_url, challenge_until, capture_step, capture_command_id, now() AS read_at,
          return_saga_id, return_step, return_command_id, returned_minor, returning_minor, goodwill_minor,
+         earlier_goodwill_minor,
          delayed_refund_minor, pending_outside_minor"
     };
 }
@@ -129,6 +130,7 @@ fn payment(row: &PgRow, undo: Option<Origin>) -> Result<Payment, StoreError> {
         captured_minor: row.try_get("captured_minor")?,
         refunded_minor: row.try_get("refunded_minor")?,
         returned_minor: row.try_get("returned_minor")?,
+        earlier_goodwill_minor: row.try_get("earlier_goodwill_minor")?,
         returning_minor: row.try_get("returning_minor")?,
         goodwill_minor: row.try_get("goodwill_minor")?,
         // An older program does not reset it when it closes the refund.

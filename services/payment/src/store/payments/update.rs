@@ -32,15 +32,15 @@ const UPDATE: &str = concat!(
             owed_minor = owed, gateway_charge_id = coalesce(charge, gateway_charge_id),
             hold = coalesce(stage, hold), refund_failure = failure, returned_minor = returned,
             returning_minor = share, delayed_refund_minor = delayed, goodwill_minor = goodwill,
-            updated_at = now()
+            earlier_goodwill_minor = earlier, updated_at = now()
        FROM unnest($1::uuid[], $2::text[], $3::text[], $4::bigint[], $5::bigint[], $6::text[],
                    $7::text[], $8::bigint[], $9::text[], $10::uuid[], $11::text[], $12::text[],
                    $13::bool[], $14::float8[], $15::bool[], $16::jsonb[], $17::bool[],
                    $20::bigint[], $21::text[], $22::text[], $23::text[], $24::bigint[], $25::bigint[],
-                   $26::bigint[], $27::bigint[])
+                   $26::bigint[], $27::bigint[], $28::bigint[])
             AS change (id, was, becomes, captured, refunded, declined, intent, event, reported,
                        undo_saga, undo_step, undo_command, is_open, wait, keeps_lease, trace,
-                       is_reopened, owed, charge, stage, failure, returned, share, delayed, goodwill)
+                       is_reopened, owed, charge, stage, failure, returned, share, delayed, goodwill, earlier)
       WHERE payment_id = id AND status = was
      RETURNING ",
     columns!(),
@@ -162,7 +162,10 @@ pub(crate) fn update_in(
         .bind(column(changes, |change| change.after.returned_minor))
         .bind(column(changes, |change| change.after.returning_minor))
         .bind(column(changes, |change| change.after.delayed_refund_minor))
-        .bind(column(changes, |change| change.after.goodwill_minor));
+        .bind(column(changes, |change| change.after.goodwill_minor))
+        .bind(column(changes, |change| {
+            change.after.earlier_goodwill_minor
+        }));
     statement.require(
         "(SELECT count(*) FROM saved) = (SELECT changes FROM wanted)",
         "a payment's status changed while its row was locked",
