@@ -274,12 +274,9 @@ fn shelf_count_that_equals_the_exported_stock_is_not_skipped() {
         let file = fixture.stack.directory().join("count.csv");
         let import = format!("product import {} --yes --counted shelf", file.display());
         // Four vases have broken.
-        for (exported, exit, on_hand) in [("6", 4, 6), ("", 0, 2)] {
-            std::fs::write(
-                &file,
-                format!("sku,stock,stock at export\nVASE,6,{exported}\n"),
-            )
-            .unwrap();
+        // The export had 7 if one was sold after it.
+        for (counts, exit, on_hand) in [("6,6", 4, 6), ("7,7", 4, 6), ("6,", 0, 2)] {
+            std::fs::write(&file, format!("sku,stock,stock at export\nVASE,{counts}\n")).unwrap();
             let (code, output) = fixture.tercet(&import, &[("USER", "ann")]).await;
             assert_eq!(
                 (code, output.contains("as exported")),

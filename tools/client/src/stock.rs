@@ -81,13 +81,18 @@ impl Unshipped {
         self.units.get(sku).copied().unwrap_or_default()
     }
 
-    /// Refuses counts that may include these units, such as `4 × VASE`.
-    pub fn ambiguity(&self, units: &str) -> Failure {
-        let sold = if self.is_shipping_reported {
+    /// What these units are, in words.
+    pub fn meaning(&self) -> &'static str {
+        if self.is_shipping_reported {
             "sold and not yet shipped"
         } else {
             "sold in the last week, and no parcel was ever reported"
-        };
+        }
+    }
+
+    /// Refuses counts that may include these units, such as `4 × VASE`.
+    pub fn ambiguity(&self, units: &str) -> Failure {
+        let sold = self.meaning();
         let what =
             format!("nothing was changed, because the count may include {units}: these are {sold}");
         let failure = Failure::new(Exit::Refused, what)

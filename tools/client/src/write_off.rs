@@ -1,6 +1,8 @@
 //! A cancel restocks all units. So unsellable ones are first dropped by a return, which also refunds them.
 
 use tercet_contracts::order::v1 as pb;
+use tercet_order_model::domain::Return;
+use uuid::Uuid;
 
 use crate::{
     failure::{Exit, Failure},
@@ -28,10 +30,16 @@ impl WriteOff {
                         take the unsellable units back as a return, and then cancel the rest";
             return Err(Failure::new(Exit::Refused, what));
         }
-        let refused = order
-            .returns
-            .iter()
-            .filter(|taken| taken.unsellable && !taken.reason.is_empty());
+        let order_id: Uuid = order.order_id.parse().map_err(anyhow::Error::from)?;
+        let is_refused = |key: &str| {
+            let id = Return::id_of(order_id, key).to_string();
+            order
+                .returns
+                .iter()
+                .any(|taken| taken.return_id == id && !taken.reason.is_empty())
+        };
+        let mut keys = (0..=order.returns.len()).map(|number| format!("before-cancel-{number}"));
+        let key = keys.find(|key| !is_refused(key)).unwrap_or_default();
         let request = pb::ReturnLinesRequest {
             order_id: order.order_id.clone(),
             lines,
@@ -39,7 +47,6 @@ impl WriteOff {
             unshipped: true,
             ..Default::default()
         };
-        let key = format!("before-cancel-{}", refused.count());
         Ok(Self { request, key })
     }
 
@@ -62,10 +69,7 @@ impl WriteOff {
 
     /// Adds to the failure of the cancel that the return stays.
     pub fn stays(mut failure: Failure) -> Failure {
-        failure.what = format!(
-            "the unsellable units are taken back and refunded, but: {}",
-            failure.what
-        );
+        failure.what = format!("the unsellable units are taken back, but: {}", failure.what);
         failure
     }
 }

@@ -308,6 +308,10 @@ fn cancel_that_is_half_done_refunds_its_unsellable_units_once() {
             fixture.all_ended(FINISHES_WITHIN).await;
         };
         settle().await;
+        fixture.dispute(&order, "needs_response").await;
+        let refused = format!("order return {} MUG-STONE --unsellable", order.order_id);
+        assert_eq!(run(&fixture, &refused).await.0, 4);
+        fixture.dispute(&order, "won").await;
         let other = format!("order cancel {} --unsellable MUG-STONE=2", order.order_id);
         let (exit, refusal) = run(&fixture, &other).await;
         assert!(
@@ -376,8 +380,14 @@ fn return_says_what_is_owed_before_and_after_it() {
             page.contains("Done, but the customer is still owed"),
             "{page}"
         );
+        fixture.shows_failed_refund(&failing, true).await;
         let entry = &entries(&fixture).await[0];
-        assert!(entry.to_string().contains("done, with a debt"), "{entry}");
+        assert!(
+            entry
+                .to_string()
+                .contains("done, but the customer is still owed"),
+            "{entry}"
+        );
         for order in [&owed, &failing] {
             fixture.repay_part(order, 1_900).await;
         }

@@ -70,7 +70,7 @@ impl Import {
             let units = summary.ambiguous.list();
             let failure = match self.counts.counted {
                 None => unshipped.ambiguity(&units),
-                Some(_) => unedited(&units),
+                Some(_) => unedited(&units, unshipped.meaning()),
             };
             return Err(failure.advise("--no-stock imports all but the counts"));
         }
@@ -185,9 +185,7 @@ impl Import {
             None if now == 0 && item.product.retired != Some(true) => return Stock::Lacking,
             Some(count) if Some(count) != seen => count,
             // The export has left out the unshipped units. If as many are lost, the shelf's count looks unedited.
-            Some(count)
-                if count == now && unshipped > 0 && self.counts.counted == Some(Counted::Shelf) =>
-            {
+            Some(_) if unshipped > 0 && self.counts.counted == Some(Counted::Shelf) => {
                 return Stock::Ambiguous { unshipped };
             }
             _ => return Stock::Kept,
@@ -233,9 +231,9 @@ impl Import {
 }
 
 /// Refuses counts that are still those of the export, which leaves out these units.
-fn unedited(units: &str) -> Failure {
+fn unedited(units: &str, sold: &str) -> Failure {
     let what = format!(
-        "nothing was changed, because some counts are as exported, so it is unknown whether they include {units}: these are sold and not yet shipped"
+        "nothing was changed, because some counts are as exported, so it is unknown whether they include {units}: these are {sold}"
     );
     Failure::new(Exit::Refused, what)
         .advise("delete the rows that you have not counted")

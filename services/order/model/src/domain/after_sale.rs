@@ -131,6 +131,11 @@ pub struct Return {
 }
 
 impl Return {
+    /// The id of the return that an order takes under this key.
+    pub fn id_of(order_id: Uuid, key: &str) -> Uuid {
+        Uuid::new_v5(&order_id, format!("return:{key}").as_bytes())
+    }
+
     pub fn share_minor(&self) -> i64 {
         self.amount_minor + self.deducted_minor
     }

@@ -75,10 +75,7 @@ impl Order {
             planned.link = Some(self.first_link(&planned, &whole, "replacement_order_id")?);
         }
         planned.key = request.key.clone().unwrap_or_default();
-        planned.id = Uuid::new_v5(
-            &self.id.uuid(),
-            format!("return:{}", planned.key).as_bytes(),
-        );
+        planned.id = Return::id_of(self.id.uuid(), &planned.key);
         planned.lines.clone_from(&request.lines);
         planned.is_unsellable = request.is_unsellable;
         planned.refunds_shipping = request.refunds_shipping;

@@ -48,7 +48,8 @@ const AUDIT_LOG: &str = "
              ORDER BY at DESC FETCH FIRST $4 ROWS WITH TIES) AS entries
       LEFT JOIN LATERAL (
             SELECT CASE WHEN status = 'RUNNING' THEN 'still running'
-                        WHEN status = 'COMPLETED' AND (learned->>'owed_minor')::bigint > 0 THEN 'done, with a debt in place of the refund'
+                        WHEN status = 'COMPLETED' AND (SELECT refund_failure IS NOT NULL FROM orders WHERE id = subject_id)
+                        THEN 'done, but the customer is still owed money'
                         WHEN status = 'COMPLETED' THEN 'done'
                         ELSE format('failed (%s)', failure->>'reason') END AS result
               FROM sagas WHERE id = coalesce((SELECT saga_id FROM orders WHERE id = started), started)) AS saga ON true
