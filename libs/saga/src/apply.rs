@@ -19,8 +19,8 @@ use crate::{
     effect::Entry,
     error::Unrunnable,
     input::{
-        CALL_QUEUED, COMMAND_REJECTED, Judgement, NO_ACK, OUTCOME_PENDING, RESTORED, SendFailure,
-        TIME_IS_UP,
+        CALL_PUT_OFF, CALL_QUEUED, CALL_STORED, COMMAND_REJECTED, Judgement, NO_ACK,
+        OUTCOME_PENDING, RESTORED, SendFailure, TIME_IS_UP,
     },
     instance::{Direction, Failure, Status, Wait, command_id},
     retry::later,
@@ -55,13 +55,12 @@ impl<S: Saga> Outstanding<'_, S> {
             Verdict::Succeeded if self.was_undone_since() => {
                 return self.late(command_id, "the step was undone since it took effect");
             }
-            // It may be older than the notice that began a sleep, and it does not follow a successful attempt.
-            Verdict::Info(Notice::Waiting(why)) if why == CALL_QUEUED => {
-                self.next.credit_queue_time(self.step);
-                self.wait_for_outcome(self.next.lasting_reason(self.step).unwrap_or(why));
+            Verdict::Info(Notice::Waiting(why))
+                if [CALL_QUEUED, CALL_STORED, CALL_PUT_OFF].contains(&&*why) =>
+            {
+                self.queued(&why);
             }
             Verdict::Info(Notice::Waiting(why)) => {
-                self.next.credit_queue_time(self.step);
                 // The ack of each repeat may report the same wait again.
                 if self.next.instance.waiting_reason.as_ref() != Some(&why) {
                     self.end_long_wait();
@@ -82,6 +81,22 @@ impl<S: Saga> Outstanding<'_, S> {
             Verdict::Refused(failure) => self.refused(failure),
         }
         Judgement::Applied
+    }
+
+    fn queued(&mut self, notice: &str) {
+        // The notice may be older than one that began a sleep.
+        let why = self.next.lasting_reason(self.step);
+        self.wait_for_outcome(why.unwrap_or_else(|| CALL_QUEUED.to_owned()));
+        if notice == CALL_QUEUED || !self.next.is_queued() {
+            return;
+        }
+        self.next.instance.asks = 0;
+        let sleep = self.next.definition.timing().cap_elsewhere;
+        self.next.set_timer(sleep, self.step);
+        if notice == CALL_PUT_OFF && self.next.instance.stuck_reason.is_none() {
+            let why = "the other system has answered \"not now\" (HTTP 429) for over an hour; the call is still repeated";
+            self.next.flag_stuck(TIME_IS_UP, why);
+        }
     }
 
     /// The row may come from a backup, so an ack that it has saved proves nothing.
@@ -176,7 +191,6 @@ impl<S: Saga> Outstanding<'_, S> {
         if !self.next.instance.awaits(command_id) || is_known {
             return Judgement::Ignored;
         }
-        self.next.credit_queue_time(self.step);
         // The earlier sends may have been lost: the work may have started only now.
         self.next.instance.asks = 0;
         if !self.next.definition.has_sdk_rules() {
@@ -230,7 +244,6 @@ impl<S: Saga> Outstanding<'_, S> {
         if !self.next.instance.awaits(command_id) {
             return Judgement::Ignored;
         }
-        self.next.credit_queue_time(self.step);
         if matches!(kind, SendFailure::Rejected(_)) && self.next.definition.has_sdk_rules() {
             // As after a restore, only an ack lets the saga give this step up.
             self.suspect_restore();
@@ -371,7 +384,6 @@ impl<S: Saga> Outstanding<'_, S> {
         if self.next.no_engine_was_running() {
             self.suspect_restore();
         }
-        self.next.credit_queue_time(self.step);
         // An engine of a version without this long wait has marked the saga.
         let is_overdue = self.next.instance.stuck_reason.as_deref() == Some(TIME_IS_UP);
         if is_overdue && self.next.is_long_wait(self.step) {

@@ -16,7 +16,7 @@ use crate::{
     input::{EndState, Judgement, RESTORED},
     instance::{Direction, Failure, Instance, Status, Wait, command_id, truncate},
     retry::Jitter,
-    step::{Action, Saga, Step, Undo},
+    step::{Action, Class, Saga, Step, Undo},
 };
 
 pub(crate) struct TransitionBuilder<'a, S: Saga> {
@@ -257,7 +257,8 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
         self.set_timer(wait, step);
         let count = self.instance.asks.max(self.instance.attempt);
         // Logarithmic, so that the timeline of a saga that waits for weeks stays readable.
-        if count.is_power_of_two() && self.instance.wait != Wait::CannotConnect {
+        if count.is_power_of_two() && self.instance.wait != Wait::CannotConnect && !self.is_queued()
+        {
             let what = match self.instance.direction {
                 Direction::Forward => "command",
                 Direction::Backward => "undo",
@@ -294,9 +295,14 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
             direction,
             epoch: self.instance.epoch,
             again,
+            begin_by: self.saga_deadline().filter(|_| step.class == Class::Pivot),
             command,
         }));
         true
+    }
+
+    pub(crate) fn sends(&self) -> bool {
+        matches!(self.effects.last(), Some(Effect::Send(_)))
     }
 
     pub(crate) fn learn(&mut self, step: &str, reply: &S::Reply) {

@@ -30,19 +30,12 @@ impl<S: Saga> TransitionBuilder<'_, S> {
         self.instance.waiting_reason.as_deref() == Some(CALL_QUEUED)
     }
 
-    /// Takes the time in the queue out of the step's budget. Call it once before the timer is set again: the timer of
-    /// a queued command shows when that time was last credited.
-    pub(crate) fn credit_queue_time(&mut self, step: &Step<S>) {
-        if !self.is_queued() {
-            return;
+    /// Takes the time since `saved_at` out of the step's budget, if the command was queued then.
+    pub(crate) fn credit_queue_time(&mut self, saved_at: OffsetDateTime) {
+        if self.is_queued() {
+            let queued = Duration::try_from(self.now - saved_at).unwrap_or_default();
+            self.instance.step_since = later(self.instance.step_since, queued).min(self.now);
         }
-        let timer = self
-            .instance
-            .next_action_at
-            .unwrap_or(self.instance.step_since);
-        let queued = Duration::try_from(later(self.now, self.ask_delay(step)) - timer);
-        let credited = later(self.instance.step_since, queued.unwrap_or_default());
-        self.instance.step_since = credited.min(self.now);
     }
 
     pub(crate) fn is_asleep(&self) -> bool {

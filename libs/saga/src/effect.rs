@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use time::OffsetDateTime;
+
 use crate::{
     enum_names::enum_names,
     input::{CALL_QUEUED, COMMAND_REJECTED, Judgement},
@@ -58,6 +60,9 @@ pub struct SendCommand<C> {
     pub epoch: i64,
     /// Whether the command was sent before, according to this saga's state.
     pub again: bool,
+    /// For the pivot, this is the saga's [deadline](Saga::DEADLINE). A participant that has not begun the work by then
+    /// may refuse it.
+    pub begin_by: Option<OffsetDateTime>,
     /// The command to send.
     pub command: C,
 }

@@ -20,6 +20,12 @@ pub const DECISION: &str = "DECISION";
 /// A saga waits for this reason while the participant has queued the command behind others. That time is not spent from
 /// the step's budget.
 pub const CALL_QUEUED: &str = "CALL_QUEUED";
+/// A participant reports this in place of [`CALL_QUEUED`] if its queue is durable, and it will wake the saga. The saga
+/// then sleeps, and asks only every [`cap_elsewhere`](crate::Timing::cap_elsewhere).
+pub const CALL_STORED: &str = "CALL_STORED";
+/// A participant reports this in place of [`CALL_STORED`] if another system keeps answering "not now". The saga is then
+/// flagged as stuck too.
+pub const CALL_PUT_OFF: &str = "CALL_PUT_OFF";
 
 /// An event that advances a saga.
 #[derive(Clone, Debug)]

@@ -33,8 +33,8 @@ pub use effect::{
 pub use enum_names::UnknownName;
 pub use error::{DefinitionError, Unrunnable};
 pub use input::{
-    CALL_QUEUED, COMMAND_REJECTED, Closing, DECISION, DELAY, EndState, Input, Judgement, NO_ACK,
-    OUTCOME_PENDING, RESTORED, SendFailure, TIME_IS_UP,
+    CALL_PUT_OFF, CALL_QUEUED, CALL_STORED, COMMAND_REJECTED, Closing, DECISION, DELAY, EndState,
+    Input, Judgement, NO_ACK, OUTCOME_PENDING, RESTORED, SendFailure, TIME_IS_UP,
 };
 pub use instance::{Direction, Failure, Instance, Status, Wait, command_id};
 pub use retry::{Jitter, Timing};

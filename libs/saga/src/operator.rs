@@ -58,7 +58,6 @@ impl<S: Saga> Outstanding<'_, S> {
         if !self.next.instance.status.is_live() {
             return Ok(Judgement::Ignored);
         }
-        self.next.credit_queue_time(self.step);
         if self.next.definition.has_sdk_rules() && self.was_refused() {
             self.next
                 .clear_stuck("a new command replaces the refused one");

@@ -9,15 +9,15 @@ use crate::{
     apply::Outstanding,
     builder::TransitionBuilder,
     deadlines::format_duration,
-    input::{Input, Judgement, TIME_IS_UP},
-    instance::{Failure, Status},
+    input::{CALL_QUEUED, Input, Judgement, TIME_IS_UP},
+    instance::{Failure, Instance, Status},
     retry::later,
-    step::Saga,
+    step::{Class, Saga},
 };
 
 impl<S: Saga> TransitionBuilder<'_, S> {
     /// A restored saga has no deadline, because it may have passed its pivot in the lost time.
-    fn saga_deadline(&self) -> Option<OffsetDateTime> {
+    pub(crate) fn saga_deadline(&self) -> Option<OffsetDateTime> {
         let applies = self.instance.status == Status::Running && !self.was_restored;
         let limit = self.definition.deadline.filter(|_| applies)?;
         Some(later(self.instance.started_at, limit))
@@ -28,9 +28,8 @@ impl<S: Saga> TransitionBuilder<'_, S> {
         format!("the saga's deadline of {limit} has passed")
     }
 
-    /// Brings the timer forward to the deadline, or flags a saga that can no longer compensate. Only the first
-    /// transition after the deadline flags it. That one is recognised by the timer that it has found, `former_timer`.
-    pub(crate) fn watch_saga_deadline(&mut self, former_timer: Option<OffsetDateTime>) {
+    /// Brings the timer forward to the deadline, or flags a saga that can no longer compensate.
+    pub(crate) fn watch_saga_deadline(&mut self, before: Option<&Instance<S::Data>>) {
         let found = self.definition.find(&self.instance.step);
         let Some((deadline, (_, step))) = self.saga_deadline().zip(found) else {
             return;
@@ -38,10 +37,18 @@ impl<S: Saga> TransitionBuilder<'_, S> {
         if self.now < deadline || self.may_give_up(step) {
             let latest = Some(deadline.max(self.now));
             self.instance.next_action_at = self.instance.next_action_at.min(latest);
-        } else if step.is_command()
-            && former_timer <= Some(deadline)
-            && self.instance.stuck_reason.is_none()
-        {
+            return;
+        }
+        let was_queued =
+            before.is_some_and(|saga| saga.waiting_reason.as_deref() == Some(CALL_QUEUED));
+        let is_due = if was_queued && step.class == Class::Pivot {
+            // Its participant refuses it now, unless it has made an attempt. So the saga asks first.
+            !self.sends()
+        } else {
+            // Only the first transition after the deadline finds such a timer.
+            before.and_then(|saga| saga.next_action_at) <= Some(deadline)
+        };
+        if is_due && step.is_command() && self.instance.stuck_reason.is_none() {
             self.flag_stuck(TIME_IS_UP, &self.describe_saga_deadline());
         }
     }

@@ -102,6 +102,7 @@ pub struct Saved<'a, S: Saga> {
     was_blocked: bool,
     was_restored: bool,
     former_data: &'a [(String, S::Data)],
+    saved_at: OffsetDateTime,
 }
 
 impl<'a, S: Saga> Saved<'a, S> {
@@ -114,7 +115,15 @@ impl<'a, S: Saga> Saved<'a, S> {
             was_blocked: false,
             was_restored: false,
             former_data: &[],
+            saved_at: instance.step_since,
         }
+    }
+
+    /// Sets when the saga was last saved. If its command is [queued](crate::CALL_QUEUED), the time since then spends no
+    /// budget. Without this, the step's budget starts again instead.
+    #[must_use]
+    pub fn at(self, saved_at: OffsetDateTime) -> Self {
+        Self { saved_at, ..self }
     }
 
     /// Sets the steps that the saga's timeline has as [left out](crate::LogEntry::is_left_out).
@@ -210,6 +219,7 @@ impl<'a, S: Saga> Saved<'a, S> {
             was_blocked,
             was_restored,
             former_data,
+            saved_at,
         } = *self;
         let (index, step) =
             definition
@@ -225,10 +235,15 @@ impl<'a, S: Saga> Saved<'a, S> {
         next.was_blocked = was_blocked;
         next.was_restored = was_restored;
         next.former_data = former_data;
+        next.credit_queue_time(saved_at);
         let mut saga = Outstanding { next, index, step };
         let judgement = apply(&mut saga)?;
+        // Nothing is saved after these, so the next input credits the same time.
+        if let Judgement::Ignored | Judgement::TooLate | Judgement::TooEarly = judgement {
+            saga.next.instance.step_since = instance.step_since;
+        }
         if saga.next.instance != *instance {
-            saga.next.watch_saga_deadline(instance.next_action_at);
+            saga.next.watch_saga_deadline(Some(instance));
         }
         let mut transition = saga.next.build(judgement);
         if transition.instance != *instance {

@@ -9,7 +9,7 @@ use tercet_inbox::{Envelope, HandleError, Handled};
 use tercet_outbox::{NewEvent, Wake};
 use tercet_participant::{self as guard, CommandKey};
 use tercet_protocol::v1 as pb;
-use tercet_saga::{CALL_QUEUED, Class, Definition, Direction, Saga, Step};
+use tercet_saga::{Class, Definition, Direction, Saga, Step};
 use tercet_saga_postgres::{
     Abandoned, Ack, BoxError, Engine, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants,
     ReadError, SagaRef, SendError, Stuck, admin,
@@ -71,6 +71,7 @@ fn request<S: Saga>(sent: &Outgoing<Command>, payload: &Value) -> Request {
         subject_id: sent.subject_id,
         payload: payload.to_string(),
         follows,
+        begin_by: sent.begin_by,
     }
 }
 
@@ -148,8 +149,8 @@ impl<S: Saga<Command = Command, Local = Local, Reply = Reply>> Participants<S> f
                 outcome.event_id = Uuid::new_v5(&outcome.event_id, &sent.epoch.to_be_bytes());
                 Ack::Decided(outcome)
             }
-            Heard::Queued => {
-                let (event_type, body) = Reply::waiting(CALL_QUEUED).to_event();
+            Heard::Queued(queued) => {
+                let (event_type, body) = Reply::waiting(queued.reason()).to_event();
                 as_outcome(&sent, event_type, &body)
             }
             Heard::Ack(ack) => ack,

@@ -78,6 +78,7 @@ const DELETE: &str = "
          decisions AS (DELETE FROM tercet_decisions WHERE saga_id = ANY ($1)),
          abandoned AS (DELETE FROM tercet_abandoned WHERE saga_id = ANY ($1)),
          calls AS (DELETE FROM outside_calls WHERE saga_id = ANY ($1)),
+         queued AS (DELETE FROM tercet_queued_calls WHERE saga_id = ANY ($1)),
          guards AS (DELETE FROM command_guards WHERE saga_id = ANY ($1) RETURNING saga_id)
     INSERT INTO deleted_guards AS stored (newest_saga_id) SELECT saga_id FROM guards ORDER BY saga_id DESC LIMIT 1
         ON CONFLICT (only_row) DO UPDATE SET newest_saga_id = greatest(stored.newest_saga_id, excluded.newest_saga_id)";

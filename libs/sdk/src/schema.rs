@@ -102,8 +102,31 @@ CREATE INDEX ON tercet_abandoned (untold, saga_id, step) WHERE untold IS NOT NUL
 const OLDEST_PROGRAM: &str = "-- Oldest program: schema 15
 -- Changes nothing. Older programs would ignore the decisions and the abandoned steps.";
 
+const QUEUED_CALLS: &str = "-- Oldest program: schema 15
+-- Calls to another system that wait for their turn. A row is deleted when its attempt begins.
+CREATE TABLE tercet_queued_calls (
+    saga_id       uuid        NOT NULL,
+    step          text        NOT NULL,
+    direction     text        NOT NULL,
+    handler       text        NOT NULL, -- service/participant/name
+    turn          timestamptz NOT NULL, -- the order of the queue; no call begins before it
+    request       jsonb       NOT NULL,
+    begin_by      timestamptz,          -- the deadline of a pivot's saga
+    is_asleep     boolean     NOT NULL, -- its saga no longer asks
+    put_offs      integer     NOT NULL, -- how often in a row the system has answered 'not now'
+    put_off_since timestamptz,
+    PRIMARY KEY (saga_id, step)
+);
+CREATE INDEX ON tercet_queued_calls (handler, (put_offs > 0), turn);
+-- When the next call to a system may begin, on any replica.
+CREATE TABLE tercet_paces (
+    system      text        PRIMARY KEY, -- the first of its handlers, by name
+    next_call   timestamptz NOT NULL,
+    next_repeat timestamptz NOT NULL     -- also holds back the calls that were put off
+);";
+
 /// Append only: the position is the version.
-pub(crate) const LIBRARIES: [&str; 16] = [
+pub(crate) const LIBRARIES: [&str; 17] = [
     tercet_outbox::SCHEMA,
     tercet_outbox::debezium::SCHEMA,
     tercet_inbox::INBOX_SCHEMA,
@@ -120,6 +143,7 @@ pub(crate) const LIBRARIES: [&str; 16] = [
     DECISIONS,
     ABANDONED,
     OLDEST_PROGRAM,
+    QUEUED_CALLS,
 ];
 pub(crate) const FIRST_OWN_VERSION: i64 = 1001;
 

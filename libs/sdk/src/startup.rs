@@ -40,7 +40,7 @@ use crate::{
     error::Result,
     installation,
     orchestrator::{Orchestrator, Outcomes},
-    participant::{Commands, Host, Server},
+    participant::{Commands, Host, Server, Systems},
     retention,
     running::Running,
     service::Service,
@@ -132,10 +132,11 @@ async fn start(mut service: Service) -> Result<Running> {
     };
 
     finish_handlers(&mut startup, &host);
-    let mut grpc = service.server(&startup, &host)?;
+    let systems = service.call_other_systems(&mut startup, &host);
+    let mut grpc = service.server(&host, &systems)?;
     if has_sagas {
         engine.register().await?;
-        service.run_sagas(&mut startup, &host, &engine, &routes)?;
+        service.run_sagas(&mut startup, &host, &engine, &routes, &systems)?;
         Waits::new(&host, &engine, &kinds, orchestrator.abandoned).spawn(&mut startup, &routes);
         let admin = SagaAdminServiceServer::new(SagaAdmin::new(pool.clone(), engine.clone()));
         grpc = grpc.service(admin.max_decoding_message_size(MESSAGE_BYTES_MAX));
@@ -307,17 +308,33 @@ impl Service {
         })
     }
 
+    fn call_other_systems(&self, startup: &mut Startup, host: &Host) -> Systems {
+        let handlers = self.parts().flat_map(|(_, part)| {
+            let with_state = |named| (named, part.state.within(&self.state));
+            part.commands.iter().map(with_state)
+        });
+        let stop = startup.shutdown.intake();
+        let systems = Systems::new(self.config.name, handlers, host, &stop);
+        // As one of the host's tasks, so that a shutdown also waits for the last calls that it begins.
+        let dispatch = host.tasks.track_future(systems.clone().dispatch());
+        startup.tasks.intake("outside-calls", async move {
+            dispatch.await;
+            stop.cancelled().await;
+        });
+        systems
+    }
+
     /// The handlers of one of its [parts](Self::parts).
-    fn commands_of(&self, part: &Self, startup: &Startup, host: &Host) -> Result<Commands> {
+    fn commands_of(&self, part: &Self, host: &Host, systems: &Systems) -> Result<Commands> {
         Commands::new(
             &part.commands,
             &part.state.within(&self.state),
             host,
-            startup.shutdown.intake(),
+            systems,
         )
     }
 
-    fn server(&self, startup: &Startup, host: &Host) -> Result<GrpcServer> {
+    fn server(&self, host: &Host, systems: &Systems) -> Result<GrpcServer> {
         let grpc = GrpcServer::new(ERRORS)
             .access(ROLES)
             .describe(FILE_DESCRIPTOR_SET);
@@ -325,7 +342,7 @@ impl Service {
             return Ok(grpc);
         }
         let server = ParticipantServiceServer::new(Server {
-            commands: self.commands_of(self, startup, host)?,
+            commands: self.commands_of(self, host, systems)?,
             pool: host.pool.clone(),
             retention: self.config.retention,
         });
@@ -339,11 +356,12 @@ impl Service {
         host: &Host,
         engine: &Engine,
         routes: &Routes,
+        systems: &Systems,
     ) -> Result {
         self.check_live_sagas(startup, host.pool.clone(), engine.clone());
         let mut local = Local::new();
         for (name, part) in self.parts().filter(|(_, part)| !part.commands.is_empty()) {
-            local.insert(name, self.commands_of(part, startup, host)?);
+            local.insert(name, self.commands_of(part, host, systems)?);
         }
         let local = Arc::new(local);
         routes.local.get_or_init(|| Arc::downgrade(&local));

@@ -3,7 +3,7 @@
 use std::{
     collections::HashMap,
     sync::{OnceLock, Weak},
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use futures::future::BoxFuture;
@@ -23,7 +23,8 @@ use crate::{
     participant::{
         Commands,
         request::{
-            Failed, HANDLER_FAILED, NoAck, QUEUED, REFUSAL, RESULT_UNKNOWN, Request, Response,
+            BEGIN_WITHIN, Failed, HANDLER_FAILED, NoAck, QUEUED, Queued, REFUSAL, RESULT_UNKNOWN,
+            Request, Response,
         },
     },
 };
@@ -36,7 +37,7 @@ const ANSWER_WITHIN: Duration = Duration::from_millis(500);
 pub(crate) enum Heard {
     Ack(Ack),
     Waiting(String),
-    Queued,
+    Queued(Queued),
     /// A refusal after an attempt that may have taken effect.
     ResultUnknown {
         reason: String,
@@ -122,7 +123,7 @@ pub(crate) async fn call_local(
             .map_err(|why| invalid(format!("payload: {why}"))),
     }?;
     match entry.submit(request, within).await {
-        Ok(Response::Queued) => Ok(Heard::Queued),
+        Ok(Response::Queued(queued)) => Ok(Heard::Queued(queued)),
         Ok(Response::Waiting(reason)) => Ok(Heard::Waiting(reason)),
         Ok(Response::Ack(guard::Ack::Accepted)) => Ok(Heard::Ack(Ack::Accepted)),
         Ok(Response::Ack(guard::Ack::InProgress)) => Ok(Heard::Ack(Ack::InProgress)),
@@ -164,15 +165,23 @@ async fn call_remote(
     let execute = |channel| async {
         let mut client =
             ParticipantServiceClient::new(channel).max_decoding_message_size(MESSAGE_BYTES_MAX);
-        client
-            .execute(peer.request(message.clone(), DEADLINE))
-            .await
+        let mut call = peer.request(message.clone(), DEADLINE);
+        if let Some(time) = request.begin_by {
+            // Rounded down, so that it has passed at the participant when it has here.
+            let within = time.saturating_duration_since(Instant::now()).as_millis();
+            let within = u64::try_from(within).unwrap_or(u64::MAX);
+            call.metadata_mut().insert(BEGIN_WITHIN, within.into());
+        }
+        client.execute(call).await
     };
     let response = match peer.call_idempotent(span, EXECUTE, LIMIT, execute).await {
-        Ok(response) if response.metadata().contains_key(QUEUED) => return Ok(Heard::Queued),
-        Ok(response) => response.into_inner(),
+        Ok(response) => response,
         Err(status) => return from_status(&status),
     };
+    if let Some(value) = response.metadata().get(QUEUED) {
+        return Ok(Heard::Queued(Queued::from_metadata(value.as_bytes())));
+    }
+    let response = response.into_inner();
     Ok(match client::ack(response.ack)? {
         Ack::InProgress if !response.waiting_reason.is_empty() => {
             Heard::Waiting(response.waiting_reason)

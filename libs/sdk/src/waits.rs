@@ -1,7 +1,8 @@
 //! Both sides of `WaitService`, which keeps a sleeping saga and a participant in another service in agreement.
 //!
 //! A sleeping saga does not repeat its command. So the orchestrator reports the steps that sagas have [abandoned], and
-//! asks which waits have ended. That finds the decisions whose events do not arrive, as without a broker.
+//! asks which waits have ended. That finds the decisions whose events do not arrive, as without a broker, and the calls
+//! that a crash has interrupted after their time in a queue.
 
 use std::time::Duration;
 
@@ -14,7 +15,7 @@ use tercet_protocol::{
     command::is_step,
     v1::{self as pb, wait_service_client::WaitServiceClient, wait_service_server::WaitService},
 };
-use tercet_saga::TIME_IS_UP;
+use tercet_saga::{CALL_QUEUED, TIME_IS_UP};
 use tercet_saga_postgres::{
     BoxError, Engine,
     protocol::client::{DEADLINE, LIMIT},
@@ -38,9 +39,9 @@ const LONG_PAUSE: Duration = Duration::from_mins(1);
 /// A pause between questions is this many times as long as they took, which bounds the load of many sleeping sagas.
 const PAUSE_FACTOR: u32 = 30;
 
-/// A page of live sagas, with the commands of those that wait for a decision. Another reason than `$3` stops a saga.
+/// A page of live sagas, with the commands of those that wait for a decision or sleep in a queue. Another reason than `$3` stops a saga.
 const LIVE: &str = "
-    SELECT subject_id, id, CASE WHEN wait = 'ASLEEP' AND coalesce(stuck_reason, $3) = $3 THEN command_id END
+    SELECT subject_id, id, CASE WHEN coalesce(stuck_reason, $3) = $3 AND wait = 'ASLEEP' OR waiting_reason = $4 THEN command_id END
       FROM sagas WHERE status IN ('RUNNING', 'COMPENSATING') AND subject_id >= $1 ORDER BY subject_id LIMIT $2";
 
 /// The orchestrator's side. It uses neither `Peer::call` nor `Rounds`, because its errors must affect neither the
@@ -140,7 +141,11 @@ impl Waits {
     async fn ask(&self, peer: Option<&Peer>) -> Result<(), BoxError> {
         let mut from = Some(Uuid::nil());
         while let Some(first) = from {
-            let page = sqlx::query_as(LIVE).bind(first).bind(PAGE).bind(TIME_IS_UP);
+            let page = sqlx::query_as(LIVE)
+                .bind(first)
+                .bind(PAGE)
+                .bind(TIME_IS_UP)
+                .bind(CALL_QUEUED);
             let page: Vec<(Uuid, Uuid, Option<String>)> = page.fetch_all(&self.pool).await?;
             from = (page.last()).and_then(|it| next_subject(it.0));
             let asleep = page.into_iter().filter_map(|it| Some((it.1, it.2?)));
@@ -173,7 +178,7 @@ fn saga_of(command_id: &str) -> Option<Uuid> {
         .filter(|_| !rest.contains('\0'))
 }
 
-/// Those of the commands that have an outcome in this database.
+/// Those of the commands that have an outcome in this database, or for which nothing happens until they are repeated.
 async fn ended(
     pool: PgPool,
     saga_ids: Vec<Uuid>,
@@ -183,8 +188,13 @@ async fn ended(
     // `begin_for`: the plan may be made while the table is small.
     let query = sqlx::query_scalar(
         "SELECT command_id FROM unnest($1::uuid[], $2::text[]) AS it (saga_id, command_id)
-          WHERE EXISTS (SELECT FROM command_guards
-                         WHERE saga_id = it.saga_id AND command_id = it.command_id AND outcome IS NOT NULL OFFSET 0)",
+          WHERE EXISTS (
+                SELECT FROM command_guards AS own WHERE saga_id = it.saga_id AND command_id = it.command_id AND (
+                       outcome IS NOT NULL OR NOT (undone
+                    OR EXISTS (SELECT FROM tercet_queued_calls WHERE (saga_id, step) = (own.saga_id, own.step) OFFSET 0)
+                    OR EXISTS (SELECT FROM waiting_commands WHERE (saga_id, step) = (own.saga_id, own.step) OFFSET 0)
+                    OR EXISTS (SELECT FROM outside_calls WHERE (saga_id, step) = (own.saga_id, own.step) AND running_until > now() OFFSET 0)))
+                OFFSET 0)",
     );
     let query = query.bind(saga_ids).bind(command_ids);
     let read = async move {

@@ -19,9 +19,9 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a failed local step repeats the outside call before it",
-        file: "libs/sdk/src/participant/attempts.rs",
-        before: "=> Route::AfterCommit,",
-        after: "=> Route::InTransaction,",
+        file: "libs/sdk/src/participant/host.rs",
+        before: "=> Self::AfterCommit,",
+        after: "=> Self::InTransaction,",
         test: It("handlers::refusals_and_errors_arrive_in_one_process"),
     },
     Bug {
@@ -175,9 +175,9 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a call that was put off holds back no other",
-        file: "libs/sdk/src/participant/pace.rs",
-        before: "self.close_for(pause);",
-        after: "",
+        file: "libs/sdk/src/participant/queue.rs",
+        before: "CASE WHEN $3 THEN now() ELSE until END",
+        after: "CASE WHEN $3 THEN now() ELSE now() END",
         test: It("market::limits::not_now_counts_no_error_and_holds_back_the_other_calls"),
     },
     Bug {
@@ -189,15 +189,15 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a first attempt ignores the rate",
-        file: "libs/sdk/src/participant/attempts.rs",
-        before: " && outside.pace.is_open()",
-        after: " && (outside.pace.is_open() || true)",
+        file: "libs/sdk/src/participant/system.rs",
+        before: "Ok(self.pace.interval.is_zero()",
+        after: "Ok(true",
         test: It("market::limits::rate_spreads_the_calls"),
     },
     Bug {
         name: "a call that follows a not now spends the budget",
         file: "libs/sdk/src/participant/store.rs",
-        before: "error.is_none() && refusal.is_some()",
+        before: "is_own_call && error.is_none() && refusal.is_some()",
         after: "false",
         test: It("market::limits::call_that_follows_a_not_now_spends_no_budget"),
     },
@@ -210,9 +210,9 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "an overloaded queue serves only its oldest calls",
-        file: "libs/sdk/src/participant/pace.rs",
-        before: "*newest = Lane::default();",
-        after: "*newest = Arc::clone(lane);",
+        file: "libs/sdk/src/participant/dispatch.rs",
+        before: "order.alternating = ALTERNATING_COMMITS;",
+        after: "order.alternating = ALTERNATING_COMMITS * 0;",
         test: It(
             "market::limits::new_call_passes_older_ones_once_a_saga_has_given_up_in_the_queue",
         ),

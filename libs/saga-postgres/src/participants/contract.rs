@@ -1,6 +1,6 @@
 //! The trait to implement for a kind of saga: how its commands are sent, its outcomes read, its local steps run.
 
-use std::{collections::BTreeMap, error::Error, fmt, future::Future};
+use std::{collections::BTreeMap, error::Error, fmt, future::Future, time::Instant};
 
 use serde_json::Value;
 use sqlx::PgConnection;
@@ -222,6 +222,9 @@ pub struct Outgoing<C> {
     pub epoch: i64,
     /// The W3C trace context that the saga continues.
     pub traceparent: Option<String>,
+    /// For the pivot, this is the saga's [deadline](Saga::DEADLINE). A participant that has not begun the work by then
+    /// may refuse it.
+    pub begin_by: Option<Instant>,
     /// The command itself.
     pub command: C,
 }

@@ -178,7 +178,7 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
         for effect in effects {
             match effect {
                 Effect::RunLocal(local) => locals.push(local),
-                Effect::Send(send) => command = Some(Arc::clone(&self).command(&saga, send)),
+                Effect::Send(send) => command = Some(Arc::clone(&self).command(&saga, send, now)),
                 Effect::Finish(status) => {
                     let age = (now - save.instance.started_at).unsigned_abs();
                     finished = Some((status, age));
@@ -209,7 +209,15 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
         })
     }
 
-    fn command(self: Arc<Self>, saga: &SagaRef, send: SendCommand<S::Command>) -> Command {
+    fn command(
+        self: Arc<Self>,
+        saga: &SagaRef,
+        send: SendCommand<S::Command>,
+        now: OffsetDateTime,
+    ) -> Command {
+        let time_left = send
+            .begin_by
+            .map(|time| (time - now).try_into().unwrap_or_default());
         let outgoing = Outgoing {
             saga_id: saga.saga_id,
             subject_id: saga.subject_id,
@@ -218,6 +226,7 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
             direction: send.direction,
             epoch: send.epoch,
             traceparent: saga.traceparent.clone(),
+            begin_by: time_left.and_then(|left| std::time::Instant::now().checked_add(left)),
             command: send.command,
         };
         Command {

@@ -15,6 +15,7 @@ pub(super) struct Stored<S: Saga> {
     pub(super) before: Instance<S::Data>,
     pub(super) now: OffsetDateTime,
     pub(super) was_quarantined: bool,
+    saved_at: OffsetDateTime,
     pub(super) history: History,
     pub(super) former_data: Vec<(String, S::Data)>,
 }
@@ -22,7 +23,9 @@ pub(super) struct Stored<S: Saga> {
 impl<S: Saga> Stored<S> {
     pub(super) fn read(row: SagaRow) -> Result<Self, Error> {
         let state @ State {
-            was_quarantined, ..
+            was_quarantined,
+            saved_at,
+            ..
         } = row.state?;
         let mut before = state.typed::<S>()?;
         // The quarantine may have moved the timer beyond the step's deadline, and the outcome may have come in time.
@@ -41,11 +44,13 @@ impl<S: Saga> Stored<S> {
             now: row.now,
             history: row.history,
             was_quarantined,
+            saved_at,
         })
     }
 
     pub(super) fn by<'a>(&'a self, definition: &'a Definition<S>) -> Saved<'a, S> {
         Saved::new(definition, &self.before)
+            .at(self.saved_at)
             .left_out(&self.history.left_out)
             .blocked(self.history.was_blocked)
             .restored(self.history.was_restored)

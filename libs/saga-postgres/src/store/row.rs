@@ -46,12 +46,13 @@ pub(crate) struct State {
     pub(crate) instance: Instance<Box<JsonRawValue>>,
     /// It could not be run here, and now it can. The instance does not have the flag.
     pub(crate) was_quarantined: bool,
+    pub(crate) saved_at: OffsetDateTime,
 }
 
 /// The columns that this module reads.
 pub(super) const COLUMNS: &str = "id, kind, subject_id, definition_version, definition_hash, status, \
      stuck_reason, step, direction, command_id, wait, waiting_reason, attempt, asks, epoch, version, \
-     data, learned, failure, traceparent, started_at, step_since, next_action_at, lease_until, \
+     data, learned, failure, traceparent, started_at, step_since, next_action_at, lease_until, updated_at, \
      clock_timestamp() AS read_at";
 
 impl SagaRow {
@@ -172,6 +173,7 @@ fn state(row: &PgRow, head: &Candidate) -> Result<State, Error> {
     Ok(State {
         instance,
         was_quarantined,
+        saved_at: row.try_get("updated_at")?,
     })
 }
 

@@ -58,6 +58,7 @@ impl Dialogue {
             left_out: Vec::new(),
             former_data: Vec::new(),
             was_blocked: false,
+            saved_at: now,
         };
         saga.record(effects, log);
         saga
@@ -77,6 +78,7 @@ pub struct Conversation<S: Saga> {
     left_out: Vec<String>,
     former_data: Vec<(String, S::Data)>,
     was_blocked: bool,
+    saved_at: OffsetDateTime,
 }
 
 impl<S: Saga> fmt::Debug for Conversation<S> {
@@ -301,7 +303,8 @@ impl<S: Saga> Conversation<S> {
         let saved = Saved::new(&self.definition, &self.instance)
             .left_out(&self.left_out)
             .former_data(&self.former_data)
-            .blocked(self.was_blocked);
+            .blocked(self.was_blocked)
+            .at(self.saved_at);
         match saved.advance(input, self.now, Jitter::NONE) {
             Ok(Transition {
                 instance,
@@ -312,6 +315,9 @@ impl<S: Saga> Conversation<S> {
                 let (step, former) = (&self.instance.step, self.instance.current());
                 if former != instance.current() {
                     self.former_data.push((step.clone(), former.clone()));
+                }
+                if instance != self.instance {
+                    self.saved_at = self.now;
                 }
                 self.instance = instance;
                 self.record(effects, log);

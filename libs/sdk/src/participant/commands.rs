@@ -5,19 +5,17 @@ use std::{collections::BTreeMap, future::pending, sync::Arc, time::Duration};
 use tercet_batching::{Batch as _, Batcher, Job, Limits};
 use tercet_participant::Ack;
 use tokio::time::sleep;
-use tokio_util::sync::CancellationToken;
 use tracing::{Instrument as _, Span};
 
 use super::{
-    attempts::Attempts,
     early,
-    execute::Executor,
+    execute::{Admitted, Executor},
     handler::{Named, State},
     host::Host,
     in_flight::InFlight,
-    outside::Outside,
-    request::{NoAck, Request, Response},
+    request::{Request, Response},
     store,
+    system::Systems,
 };
 use crate::error::{Error, Result};
 
@@ -38,14 +36,12 @@ pub(crate) struct Entry {
 }
 
 impl Commands {
-    /// After `stop`, no outside call begins.
     pub(crate) fn new(
         handlers: &[Named],
         state: &State,
         host: &Host,
-        stop: CancellationToken,
+        systems: &Systems,
     ) -> Result<Self> {
-        let attempts = Attempts::new(host.clone(), state.clone(), stop);
         let (mut by_name, in_flight) = (BTreeMap::new(), InFlight::default());
         for named in handlers {
             let executor = Executor {
@@ -55,7 +51,7 @@ impl Commands {
                     ..host.clone()
                 },
                 state: state.clone(),
-                attempts: attempts.clone(),
+                system: systems.of(named),
             };
             let is_batched = named.shares_transactions || named.outside.is_some();
             let batcher = is_batched.then(|| Batcher::new(executor.clone(), LIMITS));
@@ -86,11 +82,7 @@ impl Entry {
 
     /// A transaction that has not ended `within` this time continues, and the command is in progress. A timeout would
     /// count as one of the step's errors, and slow commands would take all of the engine's sends.
-    pub(crate) async fn submit(
-        self: &Arc<Self>,
-        request: Request,
-        within: Duration,
-    ) -> std::result::Result<Response, NoAck> {
+    pub(crate) async fn submit(self: &Arc<Self>, request: Request, within: Duration) -> Admitted {
         let (key, host) = (&request.key, &self.executor.host);
         let span = tracing::info_span!("handler", name = self.named().name, tercet.saga.id = %key.saga_id, tercet.saga.step = key.step);
         let transaction = Arc::clone(self)
@@ -111,66 +103,47 @@ impl Entry {
                 pending::<()>().await;
             }
         };
-        let ack = tokio::select! {
+        let response = tokio::select! {
             biased;
-            ack = transaction => ack?,
+            response = transaction => response?,
             () = is_slow => return Ok(Response::Ack(Ack::InProgress)),
         };
-        match ack {
-            Ack::InProgress => Box::pin(self.resume(&request)).instrument(span).await,
-            ack => Ok(Response::Ack(ack)),
+        match response {
+            Response::Ack(Ack::InProgress) => {
+                Box::pin(self.resume(&request)).instrument(span).await
+            }
+            response => Ok(response),
         }
     }
 
-    async fn transaction(self: Arc<Self>, item: Request) -> Result<Ack> {
-        let ack = match &self.batcher {
+    async fn transaction(self: Arc<Self>, item: Request) -> Admitted {
+        let response = match &self.batcher {
             Some(batcher) => match batcher.submit(item).await {
-                Err(tercet_batching::Error::Failed(error)) => return Err(error),
-                ack => ack.ok(),
+                Err(tercet_batching::Error::Failed(error)) => return Err(error.into()),
+                response => response.ok(),
             },
-            None => self
-                .executor
-                .run(&[Job {
-                    item,
-                    span: Span::current(),
-                }])
-                .await?
-                .pop(),
+            None => {
+                let span = Span::current();
+                self.executor.run(&[Job { item, span }]).await?.pop()
+            }
         };
-        Ok(ack.ok_or(tercet_participant::Error::Aborted)??)
+        response.ok_or_else(|| Error::from(tercet_participant::Error::Aborted))?
     }
 
-    /// Says why a repeated command is still open, and starts its next outside attempt.
-    async fn resume(self: &Arc<Self>, request: &Request) -> std::result::Result<Response, NoAck> {
-        // Before the progress is read. Otherwise an attempt could fail in between, and the next would erase its error.
-        let attempt = self.executor.attempts.reserve(self.named(), request);
-        let progress = store::read_progress(&self.executor.host.pool, &request.command())
+    /// Says whether a repeated command that is still open waits for a decision.
+    async fn resume(self: &Arc<Self>, request: &Request) -> Admitted {
+        let (host, command) = (&self.executor.host, request.command());
+        match store::waiting_reason(&host.pool, &command)
             .await
-            .map_err(Error::from)?;
-        if let Some(reason) = progress.waiting_reason {
-            if early::catch_up(&self.executor.host, &request.command()).await? {
-                return Ok(Response::Ack(
-                    Arc::clone(self).transaction(request.clone()).await?,
-                ));
+            .map_err(Error::from)?
+        {
+            Some(_) if early::catch_up(host, &command).await? => {
+                Arc::clone(self).transaction(request.clone()).await
             }
-            return Ok(Response::Waiting(reason));
+            Some(reason) => Ok(Response::Waiting(reason)),
+            // It may just have been refused. An ack without that outcome would flag its saga as stuck.
+            None if request.is_late() => Arc::clone(self).transaction(request.clone()).await,
+            None => Ok(Response::Ack(Ack::InProgress)),
         }
-        let is_full = self.named().outside.as_ref().is_some_and(Outside::is_busy);
-        if let Some(attempt) = attempt.filter(|_| !progress.is_running) {
-            attempt.start();
-            // An attempt ends after its ack, so its error is the answer to the repetition that starts the next one. The
-            // saga then counts each failed attempt once, and backs off.
-            if let Some(failed) = progress.failed {
-                return Err(NoAck::Handler(failed));
-            }
-        }
-        // The saga asks at any moment. Its budget must not run because that moment is in a call that is put off again.
-        Ok(
-            if progress.is_put_off || (is_full && !progress.is_running) {
-                Response::Queued
-            } else {
-                Response::Ack(Ack::InProgress)
-            },
-        )
     }
 }

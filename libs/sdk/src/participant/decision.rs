@@ -16,7 +16,6 @@ use super::{
     store,
 };
 use crate::{
-    abandoned,
     command::Reply,
     error::{Error, ErrorKind, Result},
 };
@@ -79,15 +78,11 @@ impl Decision {
     async fn lock(mut self) -> Result<Option<Self>> {
         let (step_id, tx, command) = (self.id(), &mut self.tx, &self.command);
         lock_step(tx.conn(), command.saga_id, &command.step).await?;
-        if abandoned::exists(tx.conn(), command.saga_id, &command.step).await? {
-            return Ok(None);
-        }
         match store::read_step(tx.conn(), command).await {
-            Ok((step, _)) if step.forward == Forward::Waiting && !step.is_undone => {}
+            Ok(step) if step.is_abandoned || step.state.is_undone => return Ok(None),
+            Ok(step) if step.state.forward == Forward::Waiting => {}
             // A third party's callback can be faster than the call that asked for it.
-            Ok((step, _))
-                if step.forward == Forward::Open && step.attempts > 0 && !step.is_undone =>
-            {
+            Ok(step) if step.state.forward == Forward::Open => {
                 return Err(ErrorKind::TooEarly.error(format!(
                     "the handler of {step_id} has not replied yet; try again"
                 )));

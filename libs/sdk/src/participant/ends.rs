@@ -7,6 +7,7 @@ use uuid::Uuid;
 
 use super::{
     host::{Answer, Host},
+    queue::{self, QueuedCall},
     request::Failed,
     store::{ONLY_PUT_OFF, PUT_OFF},
 };
@@ -22,11 +23,16 @@ pub(super) struct End {
 #[derive(Clone)]
 pub(super) enum Ending {
     Answered(Box<Answer>),
-    Failed(Failed),
+    Failed {
+        failed: Failed,
+        /// For a saga that sleeps, the notice that makes it ask.
+        wake: Option<Box<Answer>>,
+    },
     /// The other system has answered "not now".
     PutOff {
         /// Whether an earlier attempt has ended with an unknown result.
         may_have_effect: bool,
+        call: Box<QueuedCall>,
     },
 }
 
@@ -53,12 +59,19 @@ impl Batch for SaveEnds {
 impl SaveEnds {
     async fn save(&self, tx: &mut Transaction, ends: &[Job<End>]) -> Result {
         let latest = end_attempts(tx.conn(), ends.iter().map(|job| &job.item)).await?;
-        let answer = |job: &Job<End>| match &job.item.ending {
-            Ending::Answered(answer) => Some(Answer::clone(answer)),
-            Ending::Failed(_) | Ending::PutOff { .. } => None,
-        };
-        let mut answers: Vec<Answer> = ends.iter().filter_map(answer).collect();
-        answers.retain(|it| latest.contains(&it.command.saga_id));
+        let (mut answers, mut wakes, mut calls) = (Vec::new(), Vec::new(), Vec::new());
+        for Job { item, .. } in ends {
+            match item.ending.clone() {
+                _ if !latest.contains(&item.command.saga_id) => {}
+                Ending::Answered(answer) => answers.push(*answer),
+                Ending::Failed { wake, .. } => wakes.extend(wake.map(|answer| *answer)),
+                Ending::PutOff { call, .. } => calls.push(*call),
+            }
+        }
+        if !calls.is_empty() {
+            queue::add(tx.last_statement(), &calls);
+        }
+        self.0.wake(tx, wakes).await?;
         self.0.reply(tx, answers).await
     }
 }
@@ -71,8 +84,10 @@ async fn end_attempts(
 ) -> sqlx::Result<Vec<Uuid>> {
     let columns = ends.map(|end| {
         let (error, refusal) = match &end.ending {
-            Ending::Failed(failed) => (Some(&*failed.error), failed.refusal.as_deref()),
-            Ending::PutOff { may_have_effect } if *may_have_effect => (None, Some(PUT_OFF)),
+            Ending::Failed { failed, .. } => (Some(&*failed.error), failed.refusal.as_deref()),
+            Ending::PutOff {
+                may_have_effect, ..
+            } if *may_have_effect => (None, Some(PUT_OFF)),
             Ending::PutOff { .. } => (None, Some(ONLY_PUT_OFF)),
             Ending::Answered(_) => (None, None),
         };

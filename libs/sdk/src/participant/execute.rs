@@ -1,5 +1,7 @@
 //! The transaction of a command. A handler that has only the database runs inside it.
 
+use std::sync::Arc;
+
 use serde_json::Value;
 use sqlx::PgConnection;
 use tercet_batching::{Batch, Job};
@@ -9,12 +11,12 @@ use tracing::Instrument as _;
 use uuid::Uuid;
 
 use super::{
-    attempts::Attempts,
     handler::{Named, OutsideCall, State},
     host::{Answer, Host, Route},
-    request::{Follows, Request},
+    request::{Follows, NoAck, Request, Response},
     rules::Next,
     store,
+    system::{Caller, System},
 };
 use crate::{
     command::Reply,
@@ -23,8 +25,8 @@ use crate::{
 
 const CRASH_POINT: &str = "participant.execute";
 
-/// An error in here is the guard's rejection of one command, and does not fail the others.
-type Admitted = std::result::Result<Ack, tercet_participant::Error>;
+/// An error in here is about one command, and does not fail the others.
+pub(super) type Admitted = std::result::Result<Response, NoAck>;
 /// A command whose handler must run, with the result of its step.
 type Due<'a> = (&'a Job<Request>, Option<Value>);
 
@@ -34,7 +36,8 @@ pub(super) struct Executor {
     pub(super) named: Named,
     pub(super) host: Host,
     pub(super) state: State,
-    pub(super) attempts: Attempts,
+    /// If the handler calls another system.
+    pub(super) system: Option<(Arc<System>, Arc<Caller>)>,
 }
 
 impl Batch for Executor {
@@ -53,13 +56,14 @@ impl Batch for Executor {
 
     /// Unless the handler shares its transactions or needs none, there is one job.
     async fn run(&self, jobs: &[Job<Request>]) -> Result<Vec<Admitted>> {
-        if self.named.outside.is_some() {
+        if let Some((system, caller)) = &self.system {
             let mut tx = self.host.participant.begin(jobs.len()).await?;
-            let acks = self.admit(&mut tx, jobs).await;
-            let admitted = jobs.iter().zip(acks.iter().flatten());
-            let fresh =
-                admitted.filter_map(|(job, ack)| matches!(ack, Ok(Ack::Accepted)).then_some(job));
-            self.attempts.start_first(&mut tx, &self.named, fresh);
+            let admit = async {
+                let mut acks = self.admit(&mut tx, jobs).await?;
+                system.admit(caller, &mut tx, jobs, &mut acks).await?;
+                Ok(acks)
+            };
+            let acks = admit.await;
             return tx.commit(CRASH_POINT, acks).await;
         }
         let work = |tx, turn| async move {
@@ -81,7 +85,11 @@ impl Batch for Executor {
 impl Executor {
     async fn admit(&self, tx: &mut Transaction, jobs: &[Job<Request>]) -> Result<Vec<Admitted>> {
         let keys: Vec<_> = jobs.iter().map(|job| &job.item.key).collect();
-        Ok(tx.admit(self.named.direction, &keys).await?)
+        let acks = tx.admit(self.named.direction, &keys).await?.into_iter();
+        let rejected = |error| Error::from(error).into();
+        Ok(acks
+            .map(|ack| ack.map(Response::Ack).map_err(rejected))
+            .collect())
     }
 
     async fn execute(
@@ -136,10 +144,12 @@ impl Executor {
         ack: &Admitted,
     ) -> Result<(Next, Option<Value>)> {
         match (self.named.direction, ack) {
-            (Direction::Forward, Ok(Ack::Accepted)) => return Ok((Next::RunHandler, None)),
-            (Direction::Backward, Ok(Ack::Accepted)) => {}
+            (Direction::Forward, Ok(Response::Ack(Ack::Accepted))) => {
+                return Ok((Next::RunHandler, None));
+            }
+            (Direction::Backward, Ok(Response::Ack(Ack::Accepted))) => {}
             // It has found an outside attempt running before.
-            (Direction::Backward, Ok(Ack::InProgress)) => {
+            (Direction::Backward, Ok(Response::Ack(Ack::InProgress))) => {
                 lock_step(conn, request.key.saga_id, &request.key.step).await?;
             }
             _ => return Ok((Next::Leave, None)),
@@ -148,8 +158,8 @@ impl Executor {
         if turn.has_one_snapshot {
             store::require_latest_attempt(conn, &command).await?;
         }
-        let (step, result) = store::read_step(conn, &command).await?;
-        Ok((step.next_for_undo(), result))
+        let step = store::read_step(conn, &command).await?;
+        Ok((step.state.next_for_undo(), step.result))
     }
 
     async fn run_handlers(

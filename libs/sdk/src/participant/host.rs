@@ -62,6 +62,16 @@ pub(super) enum Route {
     Event,
 }
 
+impl Route {
+    /// Returns the route on which a reply does not share its commit with its saga.
+    pub(super) fn separate(follows: Follows) -> Self {
+        match follows {
+            Follows::Unknown => Self::Event,
+            Follows::NoLocalStep | Follows::PerhapsLocalStep => Self::AfterCommit,
+        }
+    }
+}
+
 /// A reply with its command, which is the aggregate of its event.
 #[derive(Clone)]
 pub(super) struct Answer {
@@ -90,6 +100,16 @@ impl Answer {
                 || !matches!(reply, Reply::Done(_)),
             reply,
         }
+    }
+
+    /// The same for an outside handler. A local step gets a transaction of its own, so that its wait or its failure
+    /// cannot repeat the call.
+    pub(super) fn outside(job: &Job<Request>, reply: Reply) -> Self {
+        let mut answer = Self::to(job, reply);
+        if answer.may_cause_local_step {
+            answer.route = Route::separate(job.item.follows);
+        }
+        answer
     }
 
     fn event(&self) -> Event {
@@ -269,6 +289,19 @@ impl Host {
         Ok(())
     }
 
+    /// Sends notices to sagas, whose commands stay open. A command may have many, so each is an aggregate of its own.
+    pub(super) async fn wake(&self, tx: &mut Transaction, notices: Vec<Answer>) -> Result {
+        let applied = self.apply(tx, &notices).await?;
+        for (notice, is_applied) in notices.into_iter().zip(applied) {
+            if self.has_broker && !is_applied {
+                let (event_type, body) = notice.reply.to_event();
+                let event = Event::new("notice", Uuid::now_v7(), 1, event_type, body);
+                (notice.span).in_scope(|| tx.report_progress(&notice.command, event));
+            }
+        }
+        Ok(())
+    }
+
     /// A decision is final, so one that does not fit a Kafka record would leave its saga asleep.
     pub(crate) fn require_publishable(&self, decision: &Reply) -> Result {
         let bytes = decision.to_event().1.to_string().len();
@@ -283,7 +316,7 @@ impl Host {
 
     /// Moves the sagas that this process runs. Returns for each answer whether its saga is one of them.
     async fn apply(&self, tx: &mut Transaction, answers: &[Answer]) -> Result<Vec<bool>> {
-        let Some(engine) = self.engine.clone() else {
+        let Some(engine) = self.engine.clone().filter(|_| !answers.is_empty()) else {
             return Ok(vec![false; answers.len()]);
         };
         let by = |route| {

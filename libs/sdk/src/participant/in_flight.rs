@@ -10,14 +10,13 @@ use std::{
 };
 
 use futures::future::BoxFuture;
-use tercet_participant::Ack;
 use tokio::{
     sync::{oneshot, watch},
     time::Instant,
 };
 
-use super::request::NoAck;
-use crate::error::{Error, Result};
+use super::{execute::Admitted, request::NoAck};
+use crate::error::Error;
 
 /// Longer than the usual pauses between a saga's repeats.
 const ERROR_KEPT: Duration = Duration::from_mins(5);
@@ -45,8 +44,8 @@ impl InFlight {
         &self,
         key: Key,
         spawn: impl FnOnce(BoxFuture<'static, ()>),
-        transaction: BoxFuture<'static, Result<Ack>>,
-    ) -> std::result::Result<Ack, NoAck> {
+        transaction: BoxFuture<'static, Admitted>,
+    ) -> Admitted {
         let ended = loop {
             if let Some((_, error)) = self.commands().errors.remove(&key) {
                 return Err(error);
@@ -58,7 +57,7 @@ impl InFlight {
         };
         let (all, (caller, answer)) = (self.clone(), oneshot::channel());
         spawn(Box::pin(async move {
-            let ack = transaction.await.map_err(NoAck::from);
+            let ack = transaction.await;
             let mut commands = all.commands();
             commands.running.remove(&key);
             if let Err(Err(error)) = caller.send(ack) {
@@ -74,7 +73,7 @@ impl InFlight {
             .map_err(|_| Error::from(tercet_participant::Error::Aborted))?
     }
 
-    fn enter(&self, key: Key) -> std::result::Result<watch::Sender<()>, End> {
+    fn enter(&self, key: Key) -> Result<watch::Sender<()>, End> {
         match self.commands().running.entry(key) {
             // Otherwise its task was aborted.
             Entry::Occupied(other) if other.get().has_changed().is_ok() => Err(other.get().clone()),
@@ -103,7 +102,7 @@ mod tests {
         for (is_waiting, expected) in [(false, "first"), (true, "repeat")] {
             let (all, tasks) = (InFlight::default(), TaskTracker::new());
             let run = |text: &'static str| {
-                let transaction = std::future::ready(Err(text.into())).boxed();
+                let transaction = std::future::ready(Err(Error::from(text).into())).boxed();
                 let mut call = Box::pin(all.run(
                     ("book".to_owned(), 1),
                     |it| drop(tasks.spawn(it)),

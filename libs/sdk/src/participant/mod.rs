@@ -5,6 +5,7 @@
 mod attempts;
 mod commands;
 mod decision;
+mod dispatch;
 pub(crate) mod early;
 mod ends;
 mod execute;
@@ -12,11 +13,12 @@ mod handler;
 mod host;
 mod in_flight;
 mod outside;
-mod pace;
+mod queue;
 pub(crate) mod request;
 mod rules;
 mod server;
 mod store;
+mod system;
 
 pub(crate) use commands::Commands;
 pub use decision::Decision;
@@ -28,3 +30,4 @@ pub(crate) use handler::{InTransaction, Named, Returned, State, WithoutTransacti
 pub(crate) use host::Host;
 pub use outside::Outside;
 pub(crate) use server::Server;
+pub(crate) use system::Systems;

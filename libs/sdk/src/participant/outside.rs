@@ -4,13 +4,31 @@ use std::{sync::Arc, time::Duration};
 
 use tokio::sync::Semaphore;
 
-use super::pace::Pace;
-
 /// Less than the time that a shutdown waits for running calls.
 const TIMEOUT: Duration = Duration::from_secs(10);
 const CALLS_MAX: usize = 16;
 /// A lease of this length still fits into PostgreSQL's timestamps.
 const TIMEOUT_MAX: Duration = Duration::from_hours(24);
+
+/// A wrong header must not stop all calls, and their undos, for good.
+const PAUSE_MAX: Duration = Duration::from_hours(1);
+
+/// Handlers that share one of these have one queue.
+#[derive(Debug)]
+pub(super) struct Pace {
+    /// The shortest time between two calls. It is zero without a rate.
+    pub(super) interval: Duration,
+    pub(super) pause_max: Duration,
+}
+
+impl Pace {
+    fn new(interval: Duration, pause_max: Duration) -> Arc<Self> {
+        Arc::new(Self {
+            interval,
+            pause_max,
+        })
+    }
+}
 
 /// The settings for calls to another system, such as an HTTP API: see
 /// [`Service::handle_outside`](crate::Service::handle_outside). Handlers that get the same value, or a clone of it,
@@ -30,7 +48,7 @@ impl Outside {
         Self {
             timeout: TIMEOUT,
             permits: Arc::new(Semaphore::new(CALLS_MAX)),
-            pace: Arc::new(Pace::new(Duration::ZERO)),
+            pace: Pace::new(Duration::ZERO, PAUSE_MAX),
             refusals_cover_earlier_attempts: false,
         }
     }
@@ -48,24 +66,17 @@ impl Outside {
         self
     }
 
-    /// Sets how many calls this process begins in `period`, at least one. They are spread evenly, so `rate(2, second)`
-    /// leaves half a second between two calls. Further commands wait.
-    ///
-    /// Each replica counts only its own calls. So divide the other system's limit by the number of your replicas.
+    /// Sets how many calls all replicas together begin in `period`, at least one. They are spread evenly, so
+    /// `rate(2, second)` leaves half a second between two calls. Further commands wait.
     pub fn rate(mut self, calls: u32, period: Duration) -> Self {
-        self.pace = Arc::new(Pace::new(period.min(TIMEOUT_MAX) / calls.max(1)));
+        self.pace = Pace::new(period.min(TIMEOUT_MAX) / calls.max(1), PAUSE_MAX);
         self
-    }
-
-    /// Returns whether a call would have to wait now.
-    pub(super) fn is_busy(&self) -> bool {
-        self.permits.available_permits() == 0 || self.pace.is_busy()
     }
 
     /// Returns the settings for the fault test, in which nothing really waits.
     #[cfg(feature = "testing")]
     pub(crate) fn without_pauses(mut self) -> Self {
-        self.pace = Arc::new(Pace::without_pauses());
+        self.pace = Pace::new(Duration::ZERO, Duration::ZERO);
         self
     }
 

@@ -1,10 +1,12 @@
 //! A command and its answer, by whichever transport they travel.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Instant};
 
+use serde::{Deserialize, Serialize};
 use tercet_error_chain::redact;
 use tercet_grpc_status::Reason;
 use tercet_participant::{Ack, CommandKey, Direction, OpenCommand};
+use tercet_saga::{CALL_PUT_OFF, CALL_QUEUED, CALL_STORED};
 use uuid::Uuid;
 
 use crate::error::Error;
@@ -17,6 +19,8 @@ pub(crate) const REFUSAL: &str = "refusal";
 
 /// The metadata of a response that is [`Response::Queued`]. As a reason, it would put an older orchestrator to sleep.
 pub(crate) const QUEUED: &str = "tercet-queued";
+/// The metadata of a request that has [`Request::begin_by`], in milliseconds from now.
+pub(crate) const BEGIN_WITHIN: &str = "tercet-begin-within-ms";
 
 #[derive(Clone)]
 pub(crate) struct Request {
@@ -26,10 +30,12 @@ pub(crate) struct Request {
     /// As JSON.
     pub(crate) payload: String,
     pub(crate) follows: Follows,
+    /// No first outside call begins after this time.
+    pub(crate) begin_by: Option<Instant>,
 }
 
 /// What its saga does if the command succeeds.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Follows {
     NoLocalStep,
     PerhapsLocalStep,
@@ -38,6 +44,10 @@ pub(crate) enum Follows {
 }
 
 impl Request {
+    pub(super) fn is_late(&self) -> bool {
+        self.begin_by.is_some_and(|time| time <= Instant::now())
+    }
+
     pub(super) fn command(&self) -> OpenCommand {
         let key = &self.key;
         OpenCommand::new(key.saga_id, &key.step, &key.command_id, self.direction)
@@ -49,7 +59,44 @@ pub(crate) enum Response {
     /// In progress, and its handler has replied that it waits for this reason.
     Waiting(String),
     /// In progress, and waiting for a limit of its [`Outside`](crate::Outside).
-    Queued,
+    Queued(Queued),
+}
+
+/// What a saga must know of its call in the queue.
+#[derive(Clone, Copy)]
+pub(crate) enum Queued {
+    /// The saga must keep asking.
+    Briefly,
+    /// The saga may sleep.
+    Stored,
+    /// It may sleep, and needs an operator.
+    PutOff,
+}
+
+impl Queued {
+    /// Returns the value of the metadata [`QUEUED`].
+    pub(super) fn to_metadata(self) -> &'static str {
+        match self {
+            Self::Briefly => "true",
+            Self::Stored => "stored",
+            Self::PutOff => "put-off",
+        }
+    }
+
+    pub(crate) fn from_metadata(value: &[u8]) -> Self {
+        let mut known = [Self::Stored, Self::PutOff].into_iter();
+        let found = known.find(|queued| queued.to_metadata().as_bytes() == value);
+        found.unwrap_or(Self::Briefly)
+    }
+
+    /// Returns the reason of the notice that the saga gets.
+    pub(crate) fn reason(self) -> &'static str {
+        match self {
+            Self::Briefly => CALL_QUEUED,
+            Self::Stored => CALL_STORED,
+            Self::PutOff => CALL_PUT_OFF,
+        }
+    }
 }
 
 /// Why a command has no ack.

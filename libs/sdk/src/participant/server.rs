@@ -1,6 +1,6 @@
 //! The RPC: protobuf to [`Request`], and the answer back.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use sqlx::PgPool;
 use tercet_grpc_status::{Code, FieldViolations, Problem};
@@ -20,7 +20,8 @@ use uuid::Uuid;
 use super::{
     commands::Commands,
     request::{
-        Failed, Follows, HANDLER_FAILED, NoAck, QUEUED, REFUSAL, RESULT_UNKNOWN, Request, Response,
+        BEGIN_WITHIN, Failed, Follows, HANDLER_FAILED, NoAck, QUEUED, REFUSAL, RESULT_UNKNOWN,
+        Request, Response,
     },
 };
 use crate::retention;
@@ -58,6 +59,8 @@ impl ParticipantService for Server {
         let (key, subject_id) = complete(key.zip(subject_id), violations)?;
         retention::check(&self.pool, self.retention, key.saga_id).await?;
 
+        let within = call.metadata().get(BEGIN_WITHIN);
+        let within = within.and_then(|millis| millis.to_str().ok()?.parse().ok());
         let payload = call.into_inner().payload;
         let request = Request {
             key,
@@ -65,13 +68,15 @@ impl ParticipantService for Server {
             subject_id,
             payload,
             follows: Follows::Unknown,
+            begin_by: within
+                .and_then(|millis| Instant::now().checked_add(Duration::from_millis(millis))),
         };
         let mut metadata = MetadataMap::new();
         let (ack, waiting_reason) = match entry.submit(request, ANSWER_WITHIN).await {
             Ok(Response::Ack(ack)) => (ack, String::new()),
             Ok(Response::Waiting(reason)) => (Ack::InProgress, reason),
-            Ok(Response::Queued) => {
-                metadata.insert(QUEUED, MetadataValue::from_static("true"));
+            Ok(Response::Queued(queued)) => {
+                metadata.insert(QUEUED, MetadataValue::from_static(queued.to_metadata()));
                 (Ack::InProgress, String::new())
             }
             Err(error) => return Err(status(named.name, error)),

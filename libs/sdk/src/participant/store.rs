@@ -1,15 +1,16 @@
 //! The rows of a step beside its guards: its wait, its decision, and its latest outside attempt. A writer locks the guards first.
 
-use std::time::Duration;
+use std::{slice, time::Duration};
 
 use serde_json::Value;
-use sqlx::{PgConnection, PgPool, Row as _, types::Json};
+use sqlx::{PgConnection, PgPool, Row as _, postgres::PgRow, types::Json};
 use tercet_participant::OpenCommand;
+use tercet_saga::RETRY_INFIX;
 use tercet_statements::Statement;
 use uuid::Uuid;
 
 use super::{
-    request::{Failed, Request},
+    request::{Failed, Queued, Request},
     rules::{Forward, StepState},
 };
 use crate::{command::Reply, error::Result};
@@ -22,41 +23,106 @@ pub(super) const PUT_OFF: &str = "PUT_OFF";
 /// The type and the body of a reply's event.
 pub(super) type Stored = Json<(String, Value)>;
 
-/// The state of the command's step, and the step's result.
+/// A step, as one of its two commands finds it.
+pub(super) struct Step {
+    /// Its attempts leave out those that were put off, because they have had no effect.
+    pub(super) state: StepState,
+    pub(super) all_attempts: i32,
+    pub(super) result: Option<Value>,
+    pub(super) is_abandoned: bool,
+    /// The command's latest attempt has failed.
+    pub(super) failed: Option<Failed>,
+    /// Its latest attempt that has ended was answered with "not now".
+    pub(super) is_put_off: bool,
+    /// It is in the queue.
+    pub(super) queued: Option<Queued>,
+}
+
+/// A few "not now" may be bad luck in a long queue, so [`Queued::PutOff`] takes three.
+const STEPS: &str = "
+    SELECT step.* FROM unnest($1::uuid[], $2::text[], $3::text[]) WITH ORDINALITY AS it (saga_id, step, direction, ordinal), LATERAL (
+        SELECT forward.outcome->>'event_type' AS reply, forward.outcome->'payload'->'result' AS result,
+               forward.outcome->'payload' ? 'isResultUnknown' IS TRUE AS needs_undo,
+               forward.undone, undo.outcome IS NOT NULL AS is_undo_decided, waiting.reason IS NOT NULL AS is_waiting,
+               coalesce(call.attempt, 0) AS attempts, call.direction = it.direction IS TRUE AS is_own_call, call.error, call.refusal,
+               coalesce(call.running_until > clock_timestamp(), false) AS is_running,
+               abandoned.saga_id IS NOT NULL AS is_abandoned, queued.saga_id IS NOT NULL AS is_queued,
+               (queued.put_offs >= 3 AND queued.put_off_since < now() - interval '1 hour') IS TRUE AS is_put_off_long
+          FROM command_guards AS forward
+          LEFT JOIN command_guards AS undo ON (undo.saga_id, undo.step, undo.direction) = (it.saga_id, it.step, 'BACKWARD')
+          LEFT JOIN waiting_commands AS waiting ON (waiting.saga_id, waiting.step) = (it.saga_id, it.step)
+          LEFT JOIN outside_calls AS call ON (call.saga_id, call.step) = (it.saga_id, it.step)
+          LEFT JOIN tercet_abandoned AS abandoned ON (abandoned.saga_id, abandoned.step) = (it.saga_id, split_part(it.step, $4, 1))
+          LEFT JOIN tercet_queued_calls AS queued ON (queued.saga_id, queued.step, queued.direction) = (it.saga_id, it.step, it.direction)
+         WHERE (forward.saga_id, forward.step, forward.direction) = (it.saga_id, it.step, 'FORWARD') LIMIT 1) AS step
+     ORDER BY ordinal";
+
+/// Returns the step of each command. Fails with `RowNotFound` if one of them has no guard.
+pub(super) async fn read_steps(
+    conn: &mut PgConnection,
+    commands: &[OpenCommand],
+) -> sqlx::Result<Vec<Step>> {
+    let (sagas, steps, directions) = keys(commands);
+    let query = sqlx::query(STEPS).bind(sagas).bind(steps).bind(directions);
+    let rows = query.bind(RETRY_INFIX).fetch_all(conn).await?;
+    if rows.len() < commands.len() {
+        return Err(sqlx::Error::RowNotFound);
+    }
+    rows.iter().map(Step::from_row).collect()
+}
+
 pub(super) async fn read_step(
     conn: &mut PgConnection,
     command: &OpenCommand,
-) -> sqlx::Result<(StepState, Option<Value>)> {
-    let query = sqlx::query(
-        "SELECT forward.outcome->>'event_type' AS reply, forward.outcome->'payload'->'result' AS result,
-                forward.outcome->'payload' ? 'isResultUnknown' IS TRUE AS needs_undo,
-                forward.undone, undo.outcome IS NOT NULL AS is_undo_decided, waiting.reason IS NOT NULL AS is_waiting,
-                coalesce(call.attempt, 0) AS attempts,
-                coalesce(call.running_until > clock_timestamp(), false) AS is_running
-           FROM command_guards AS forward
-           LEFT JOIN command_guards AS undo ON (undo.saga_id, undo.step, undo.direction) = ($1, $2, 'BACKWARD')
-           LEFT JOIN waiting_commands AS waiting ON (waiting.saga_id, waiting.step) = ($1, $2)
-           LEFT JOIN outside_calls AS call ON (call.saga_id, call.step) = ($1, $2)
-          WHERE (forward.saga_id, forward.step, forward.direction) = ($1, $2, 'FORWARD')",
-    );
-    let query = query.bind(command.saga_id).bind(&command.step);
-    let row = query.fetch_one(conn).await?;
-    let (done, _) = Reply::done().to_event();
-    let forward = match row.try_get::<Option<&str>, _>("reply")? {
-        Some(reply) if reply == done || row.try_get("needs_undo")? => Forward::Done,
-        Some(_) => Forward::Refused,
-        None if row.try_get("is_waiting")? => Forward::Waiting,
-        None => Forward::Open,
-    };
-    let state = StepState {
-        forward,
-        is_undone: row.try_get("undone")?,
-        is_undo_decided: row.try_get("is_undo_decided")?,
-        attempts: row.try_get("attempts")?,
-        is_running: row.try_get("is_running")?,
-    };
-    let result: Option<Json<Value>> = row.try_get("result")?;
-    Ok((state, result.map(|Json(result)| result)))
+) -> sqlx::Result<Step> {
+    let step = read_steps(conn, slice::from_ref(command)).await?.pop();
+    step.ok_or(sqlx::Error::RowNotFound)
+}
+
+/// Returns the commands' sagas, steps and directions, for `unnest`.
+pub(super) fn keys<'a>(
+    commands: impl IntoIterator<Item = &'a OpenCommand>,
+) -> (Vec<Uuid>, Vec<&'a str>, Vec<&'a str>) {
+    let key =
+        |command: &'a OpenCommand| (command.saga_id, &*command.step, command.direction.as_str());
+    commands.into_iter().map(key).collect()
+}
+
+impl Step {
+    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+        let (done, _) = Reply::done().to_event();
+        let forward = match row.try_get::<Option<&str>, _>("reply")? {
+            Some(reply) if reply == done || row.try_get("needs_undo")? => Forward::Done,
+            Some(_) => Forward::Refused,
+            None if row.try_get("is_waiting")? => Forward::Waiting,
+            None => Forward::Open,
+        };
+        let (error, refusal): (Option<String>, Option<String>) =
+            (row.try_get("error")?, row.try_get("refusal")?);
+        let (all_attempts, is_own_call) = (row.try_get("attempts")?, row.try_get("is_own_call")?);
+        let was_only_put_off = error.is_none() && refusal.as_deref() == Some(ONLY_PUT_OFF);
+        let result: Option<Json<Value>> = row.try_get("result")?;
+        Ok(Self {
+            state: StepState {
+                forward,
+                is_undone: row.try_get("undone")?,
+                is_undo_decided: row.try_get("is_undo_decided")?,
+                attempts: if was_only_put_off { 0 } else { all_attempts },
+                is_running: row.try_get("is_running")?,
+            },
+            all_attempts,
+            result: result.map(|Json(result)| result),
+            is_abandoned: row.try_get("is_abandoned")?,
+            is_put_off: is_own_call && error.is_none() && refusal.is_some(),
+            failed: error
+                .filter(|_| is_own_call)
+                .map(|error| Failed { error, refusal }),
+            queued: match (row.try_get("is_queued")?, row.try_get("is_put_off_long")?) {
+                (_, true) => Some(Queued::PutOff),
+                (is_queued, _) => bool::then_some(is_queued, Queued::Stored),
+            },
+        })
+    }
 }
 
 /// Fails with a serialization failure if an attempt has begun or ended since the transaction's snapshot. An undo would
@@ -140,75 +206,39 @@ pub(super) async fn end_wait(conn: &mut PgConnection, command: &OpenCommand) -> 
     delete.execute(conn).await.map(drop)
 }
 
-/// Why an open command has no outcome.
-#[derive(Default)]
-pub(super) struct Progress {
-    pub(super) waiting_reason: Option<String>,
-    /// Its latest attempt has failed.
-    pub(super) failed: Option<Failed>,
-    /// Its latest attempt has not ended, and its lease has not expired.
-    pub(super) is_running: bool,
-    /// The latest attempt that has ended was answered with "not now".
-    pub(super) is_put_off: bool,
-}
-
-pub(super) async fn read_progress(pool: &PgPool, command: &OpenCommand) -> sqlx::Result<Progress> {
-    let query = sqlx::query_as(
-        "SELECT waiting.reason, call.error, call.refusal, coalesce(call.running_until > clock_timestamp(), false)
-           FROM (VALUES (1)) AS one
-           LEFT JOIN waiting_commands AS waiting ON (waiting.saga_id, waiting.step, 'FORWARD') = ($1, $2, $3)
-           LEFT JOIN outside_calls AS call ON (call.saga_id, call.step, call.direction) = ($1, $2, $3)",
-    );
-    let query = query.bind(command.saga_id).bind(&command.step);
-    let query = query.bind(command.direction.as_str());
-    let (waiting_reason, error, refusal, is_running): (_, Option<String>, Option<String>, _) =
-        query.fetch_one(pool).await?;
-    Ok(Progress {
-        waiting_reason,
-        is_put_off: error.is_none() && refusal.is_some(),
-        failed: error.map(|error| Failed { error, refusal }),
-        is_running,
-    })
-}
-
-/// Whether all attempts of the command's step were put off, so that none has had an effect.
-pub(super) async fn was_only_put_off(
-    conn: &mut PgConnection,
+/// Returns the reason for which the command's handler has replied that it waits.
+pub(super) async fn waiting_reason(
+    pool: &PgPool,
     command: &OpenCommand,
-) -> sqlx::Result<bool> {
+) -> sqlx::Result<Option<String>> {
     let query = sqlx::query_scalar(
-        "SELECT EXISTS (SELECT FROM outside_calls WHERE (saga_id, step, refusal) = ($1, $2, $3) AND error IS NULL)",
+        "SELECT reason FROM waiting_commands WHERE (saga_id, step, 'FORWARD') = ($1, $2, $3)",
     );
     let query = query.bind(command.saga_id).bind(&command.step);
-    query.bind(ONLY_PUT_OFF).fetch_one(conn).await
+    query
+        .bind(command.direction.as_str())
+        .fetch_optional(pool)
+        .await
 }
 
-pub(super) fn begin_attempts(
-    statement: &mut Statement,
-    commands: &[OpenCommand],
-    attempt: i32,
-    lease: Duration,
-) {
-    let columns = commands
+/// Each command has the number of its attempt, and its lease.
+pub(super) fn begin_attempts(statement: &mut Statement, attempts: &[(OpenCommand, i32, Duration)]) {
+    let (sagas, steps, directions) = keys(attempts.iter().map(|(command, ..)| command));
+    let (numbers, leases): (Vec<_>, Vec<_>) = attempts
         .iter()
-        .map(|it| (it.saga_id, &*it.step, it.direction.as_str()));
-    let (sagas, steps, directions): (Vec<_>, Vec<_>, Vec<_>) = columns.collect();
+        .map(|(_, number, lease)| (*number, lease.as_secs_f64()))
+        .unzip();
     let upsert = statement.with(
         "attempts_begun AS (
-             INSERT INTO outside_calls AS last SELECT *, $4, clock_timestamp() + make_interval(secs => $5)
-               FROM unnest($1::uuid[], $2::text[], $3::text[])
+             INSERT INTO outside_calls AS last SELECT saga_id, step, direction, attempt, clock_timestamp() + make_interval(secs => lease)
+               FROM unnest($1::uuid[], $2::text[], $3::text[], $4::int[], $5::float8[]) AS it (saga_id, step, direction, attempt, lease)
                  ON CONFLICT (saga_id, step) DO UPDATE
                 SET (direction, attempt, running_until, error, refusal)
                   = (excluded.direction, excluded.attempt, excluded.running_until, NULL,
                      CASE WHEN last.running_until IS NULL AND last.error IS NULL AND last.refusal IS NOT NULL THEN $6 END))",
     );
-    upsert
-        .bind(sagas)
-        .bind(steps)
-        .bind(directions)
-        .bind(attempt)
-        .bind(lease.as_secs_f64())
-        .bind(PUT_OFF);
+    let upsert = upsert.bind(sagas).bind(steps).bind(directions);
+    upsert.bind(numbers).bind(leases).bind(PUT_OFF);
 }
 
 /// Records that the command begins to wait, and returns its decision if that has come first.

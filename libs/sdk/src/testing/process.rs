@@ -39,7 +39,9 @@ use crate::{
     error::{Error, ErrorKind, Result},
     local::Local,
     orchestrator::Orchestrator,
-    participant::{Commands, Decision, Host, Named, Outside, State, early, request::Request},
+    participant::{
+        Commands, Decision, Host, Named, Outside, State, Systems, early, request::Request,
+    },
     running,
     transport::{Heard, Transport, call_local},
     wait,
@@ -83,7 +85,7 @@ pub(super) struct Handlers {
     pub(super) state: State,
 }
 
-type Participants = HashMap<&'static str, (Commands, Host)>;
+type Participants = HashMap<&'static str, (Commands, Host, Systems)>;
 
 /// Blocks until the sagas have ended, or returns `None` after a crash.
 pub(super) fn run<S>(plan: &Plan<S>) -> Result<Option<Vec<SagaView>>>
@@ -177,7 +179,7 @@ impl Process {
         }
         for _ in 0..ROUNDS_PER_STEP_MAX * S::steps().len() {
             join_all(plan.sagas.iter().map(|_| self.engine.drain())).await;
-            for (_, host) in self.participants.values() {
+            for (_, host, _) in self.participants.values() {
                 host.finish().await;
             }
             let mut ended = Vec::new();
@@ -262,7 +264,7 @@ impl Process {
             return Box::pin(decide).await.map(drop);
         };
         let unknown = || format!("{participant} is no participant of this test");
-        let (_, host) = self.participants.get(participant).ok_or_else(unknown)?;
+        let (_, host, _) = self.participants.get(participant).ok_or_else(unknown)?;
         Box::pin(early::decide(
             host,
             id,
@@ -278,7 +280,7 @@ impl Process {
         let Some(id) = command_id.strip_suffix(":forward") else {
             return Ok(());
         };
-        for (_, host) in self.participants.values() {
+        for (_, host, _) in self.participants.values() {
             match Decision::begin(host, id).await {
                 Ok(Some(decision)) => decide(decision).await?,
                 // The step may be another participant's.
@@ -357,7 +359,7 @@ async fn host(database: PgConnectOptions, kafka: &KafkaSettings) -> Result<Host>
 }
 
 impl Handlers {
-    async fn start(&self, local: &Host, script: &Script) -> Result<(Commands, Host)> {
+    async fn start(&self, local: &Host, script: &Script) -> Result<(Commands, Host, Systems)> {
         let host = match self.database.clone() {
             Some(database) => host(database, &with_record_limit()).await?,
             None => local.clone(),
@@ -376,8 +378,13 @@ impl Handlers {
             ..named.clone()
         };
         let named: Vec<Named> = self.named.iter().map(faulty).collect();
-        let commands = Commands::new(&named, &self.state, &host, CancellationToken::new())?;
-        Ok((commands, host))
+        let handlers = named.iter().map(|named| (named, self.state.clone()));
+        let systems = Systems::new(TOPIC, handlers, &host, &CancellationToken::new());
+        Ok((
+            Commands::new(&named, &self.state, &host, &systems)?,
+            host,
+            systems,
+        ))
     }
 }
 
@@ -399,7 +406,7 @@ impl Transport for Direct {
             let name = sent.command.participant;
             let all = self.participants.get().and_then(Weak::upgrade);
             let all = all.ok_or_else(|| lost("the process has stopped"))?;
-            let (commands, host) = all.get(name).ok_or_else(|| {
+            let (commands, host, systems) = all.get(name).ok_or_else(|| {
                 let methods = "Faults::participant or Faults::local_participant";
                 SendError::Rejected(format!("add {name} with {methods}"))
             })?;
@@ -416,6 +423,8 @@ impl Transport for Direct {
                 return Err(lost("the command is lost"));
             }
             let response = call_local(commands, sent, request, Duration::MAX).await;
+            let dispatched = Box::pin(systems.dispatch_once()).await;
+            dispatched.map_err(|why| lost(&why.to_string()))?;
             if host.engine.is_some() {
                 // An attempt moves the saga. If it raced with the ack, two runs would pass different moments.
                 host.finish().await;

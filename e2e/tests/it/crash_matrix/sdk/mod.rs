@@ -22,7 +22,9 @@ use crate::{
     fixture::{self, FINISHES_WITHIN, SOON, print_line, sample},
     trips::airline::Airline,
 };
-use Journey::{Abandoned, Approved, ApprovedEarly, Cancelled, Confirmed, Rejected, Retried};
+use Journey::{
+    Abandoned, Approved, ApprovedEarly, Cancelled, Confirmed, PutOff, Rejected, Retried,
+};
 use Role::{Both, Orchestrator, Participant};
 use program::{EFFECTS, Settings, TRIP};
 
@@ -55,13 +57,16 @@ const POINTS: &[(Journey, &str, &[Role], RangeInclusive<u32>)] = &[
     (ApprovedEarly, "participant.execute", HANDLERS, 3..=3),
     (Confirmed, "orchestrator.decide", SAGAS, 1..=2),
     (Confirmed, "saga.send", SAGAS, 4..=4),
-    (Retried, "outside.begin", HANDLERS, 1..=1),
+    (PutOff, "outside.pause", HANDLERS, 1..=1),
+    (PutOff, "outside.begin", HANDLERS, 1..=1),
+    (PutOff, "outside.end", HANDLERS, 1..=2),
+    (Retried, "participant.execute", HANDLERS, 3..=3),
     (Retried, "outside.end", HANDLERS, 1..=1),
     (Rejected, "saga.outcome", &[Both], 1..=1),
     (Retried, "saga.timer", SAGAS, 1..=1),
     (Retried, "saga.input", SAGAS, 1..=1),
     (Rejected, "participant.decide", HANDLERS, 1..=1),
-    (Rejected, "outside.begin", HANDLERS, 1..=1),
+    (Rejected, "participant.execute", HANDLERS, 4..=4),
     (Rejected, "outside.call", HANDLERS, 2..=2),
     (Rejected, "outside.end", HANDLERS, 2..=2),
     (Cancelled, "orchestrator.cancel", SAGAS, 1..=1),
@@ -94,6 +99,8 @@ enum Journey {
     Confirmed,
     /// Approved, after the airline has booked and answered 504.
     Retried,
+    /// Approved, after the first booking of each process was answered with "not now".
+    PutOff,
     Rejected,
     /// While it waits for the decision.
     Cancelled,
@@ -105,7 +112,9 @@ impl Journey {
     /// The effects in the databases, sorted, and the airline's flights: ever booked, and still valid.
     fn expected(self) -> (&'static str, (usize, usize)) {
         match self {
-            Approved | Confirmed | Retried => ("asked decided done issued requested spent", (1, 1)),
+            Approved | Confirmed | PutOff | Retried => {
+                ("asked decided done issued requested spent", (1, 1))
+            }
             ApprovedEarly => ("asked done issued requested spent", (1, 1)),
             Rejected => ("asked credited decided requested spent undone", (1, 0)),
             Cancelled => ("asked credited requested spent undone withdrawn", (1, 0)),

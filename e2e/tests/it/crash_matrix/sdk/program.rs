@@ -1,7 +1,11 @@
 //! The process that crashes. It is also the saga's client, and repeats its requests after each start. No effect in
 //! its database is idempotent, so one that happens twice has two rows.
 
-use std::{future::pending, time::Duration};
+use std::{
+    future::pending,
+    sync::atomic::{AtomicBool, Ordering::Relaxed},
+    time::Duration,
+};
 
 use serde::{Deserialize, Serialize};
 use sqlx::PgConnection;
@@ -108,6 +112,10 @@ fn booking_url(call: &OutsideCall) -> Result<String> {
 }
 
 async fn book(call: OutsideCall, (): ()) -> Result<Outcome> {
+    static WAS_CALLED: AtomicBool = AtomicBool::new(false);
+    if call.state::<Settings>()?.journey == Journey::PutOff && !WAS_CALLED.swap(true, Relaxed) {
+        return Err(tercet_sdk::Error::retry_after(Duration::ZERO));
+    }
     let booking = json!({ "trip": call.subject_id, "flight": "TC1" });
     let request = http().put(booking_url(&call)?).json(&booking);
     request.send().await?.error_for_status()?;

@@ -284,7 +284,7 @@ async fn new_call_passes_older_ones_once_a_saga_has_given_up_in_the_queue() {
     queue(7).await;
     answers.add_permits(5);
     until_calls(6).await;
-    assert_eq!(*calls.lock().unwrap(), [1, 3, 4, 7, 5, 6]);
+    assert_eq!(*calls.lock().unwrap(), [1, 6, 3, 7, 4, 5]);
     stop([sagas]).await;
 }
 
@@ -316,25 +316,21 @@ async fn queued_calls_leave_room_for_new_sagas() {
 }
 
 /// Its deadline flags it while it waits for the call, so that an operator may end it.
-struct Payout<const IS_PIVOT: bool>;
+struct Payout;
 
-impl<const IS_PIVOT: bool> Saga for Payout<IS_PIVOT> {
+impl Saga for Payout {
     saga!(name = "payout", data = ());
     const DEADLINE: Option<Duration> = Some(Duration::from_secs(2));
 
     fn steps() -> Vec<Step<Self>> {
-        let label = LABEL.with(|()| ());
-        if IS_PIVOT {
-            return vec![label.pivot()];
-        }
         vec![
             CAPTURE.with(|()| "captured".into()).pivot(),
-            label.retriable(),
+            LABEL.with(|()| ()).retriable(),
         ]
     }
 }
 
-async fn close_or_skip(sagas: &Running, saga_id: Uuid, closes: bool) {
+pub(super) async fn close_or_skip(sagas: &Running, saga_id: Uuid, closes: bool) {
     let mut admin = SagaAdminServiceClient::new(channel(&sagas.url()).unwrap());
     eventually("the operator ends it", TIMEOUT, async || {
         let wish = Some(pb::Wish {
@@ -367,8 +363,8 @@ async fn close_or_skip(sagas: &Running, saga_id: Uuid, closes: bool) {
     .await;
 }
 
-/// Closes the saga at its pivot, or skips the step after it, while the courier answers "not now".
-async fn end_by_hand<const IS_PIVOT: bool>() {
+#[tokio::test]
+async fn queued_call_is_not_made_after_a_skip() {
     let market = Market::new().await;
     let (is_open, served) = (
         Arc::new(AtomicBool::new(false)),
@@ -390,41 +386,28 @@ async fn end_by_hand<const IS_PIVOT: bool>() {
     let service = Service::new(config)
         .local_participant("shop", shop)
         .local_participant("courier", courier);
-    let sagas = service
-        .saga_with::<Payout<IS_PIVOT>>(quick())
-        .start()
-        .await
-        .unwrap();
-    let saga_id = sagas
-        .start::<Payout<IS_PIVOT>>(Uuid::now_v7(), ())
-        .await
-        .unwrap();
+    let sagas = service.saga_with::<Payout>(quick()).start().await.unwrap();
+    let saga_id = sagas.start::<Payout>(Uuid::now_v7(), ()).await.unwrap();
     until(&sagas, saga_id, "it is queued", |saga| {
         saga.waiting_reason.as_deref() == Some("CALL_QUEUED")
     })
     .await;
 
-    close_or_skip(&sagas, saga_id, IS_PIVOT).await;
-    let running = "SELECT NOT EXISTS (SELECT FROM outside_calls WHERE running_until IS NOT NULL)";
-    eventually("no earlier attempt is running", TIMEOUT, async || {
-        let is_quiet: bool = sqlx::query_scalar(running)
+    close_or_skip(&sagas, saga_id, false).await;
+    let is_empty = "SELECT NOT EXISTS (TABLE tercet_queued_calls) AND NOT EXISTS (SELECT FROM outside_calls WHERE running_until IS NOT NULL)";
+    eventually("the call has left the queue", TIMEOUT, async || {
+        let is_empty: bool = sqlx::query_scalar(is_empty)
             .fetch_one(sagas.db())
             .await
             .unwrap();
-        is_quiet.then_some(())
+        is_empty.then_some(())
     })
     .await;
 
-    // Calls keep their order, so the first has had its turn when a later one is done.
     is_open.store(true, Relaxed);
     let later = Uuid::now_v7();
-    let later_saga = sagas.start::<Payout<IS_PIVOT>>(later, ()).await.unwrap();
+    let later_saga = sagas.start::<Payout>(later, ()).await.unwrap();
     until_status(&sagas, later_saga, "COMPLETED").await;
     stop([sagas]).await;
     assert_eq!(*served.lock().unwrap(), [later]);
-}
-
-#[tokio::test]
-async fn queued_call_is_not_made_after_a_skip_or_a_close() {
-    tokio::join!(end_by_hand::<false>(), end_by_hand::<true>());
 }

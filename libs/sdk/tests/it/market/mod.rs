@@ -2,6 +2,7 @@
 
 mod events;
 mod limits;
+mod queue;
 mod releases;
 mod waits;
 

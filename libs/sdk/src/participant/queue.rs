@@ -1,0 +1,284 @@
+//! The rows of the calls that wait, and of each system's pace. A writer of a call's row locks its step's guard first.
+
+use std::time::{Duration, Instant};
+
+use serde::{Deserialize, Serialize};
+use sqlx::{AssertSqlSafe, PgConnection, PgPool, Row as _, postgres::PgRow, types::Json};
+use tercet_crash_point::durable;
+use tercet_participant::{CommandKey, Direction, OpenCommand};
+use tercet_statements::Statement;
+use uuid::Uuid;
+
+use super::{
+    request::{Follows, Request},
+    store::keys,
+};
+
+/// For each of the handlers `$2`, the calls that were put off and the others, with the time from which the system `$1`
+/// takes them.
+const CLASSES: &str = "
+    SELECT handler, was_put_off,
+           coalesce((SELECT CASE WHEN was_put_off THEN greatest(next_call, next_repeat) ELSE next_call END
+                       FROM tercet_paces WHERE system = $1), '-infinity') AS opens
+      FROM unnest($2::text[]) AS handler, unnest('{f,t}'::boolean[]) AS was_put_off";
+const IN_CLASS: &str = "(call.handler, call.put_offs > 0) = (class.handler, class.was_put_off)";
+/// So many calls may be locked by other transactions before the rest of the queue waits for them.
+const LOCKED_MAX: usize = 32;
+
+/// A call that waits for its turn, or that has had it.
+#[derive(Clone)]
+pub(super) struct QueuedCall {
+    pub(super) handler: String,
+    pub(super) request: Request,
+    pub(super) traceparent: Option<String>,
+    /// Its saga no longer asks, so it must be told of an error.
+    pub(super) is_asleep: bool,
+    /// How often in a row it was put off.
+    pub(super) put_offs: i32,
+    /// The first of those times, in seconds since the Unix epoch on the database's clock.
+    pub(super) put_off_since: Option<f64>,
+    /// The time until its turn.
+    pub(super) pause: Duration,
+}
+
+/// The column `request`.
+#[derive(Serialize, Deserialize)]
+struct StoredRequest {
+    command_id: String,
+    subject_id: Uuid,
+    payload: String,
+    follows: Follows,
+    traceparent: Option<String>,
+}
+
+impl QueuedCall {
+    fn stored_request(&self) -> Json<StoredRequest> {
+        let request = &self.request;
+        Json(StoredRequest {
+            command_id: request.key.command_id.clone(),
+            subject_id: request.subject_id,
+            payload: request.payload.clone(),
+            follows: request.follows,
+            traceparent: self.traceparent.clone(),
+        })
+    }
+
+    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+        let Json::<StoredRequest>(stored) = row.try_get("request")?;
+        let is_forward = row.try_get::<&str, _>("direction")? == Direction::Forward.as_str();
+        let time_left: Option<f64> = row.try_get("time_left")?;
+        let request = Request {
+            key: CommandKey {
+                saga_id: row.try_get("saga_id")?,
+                step: row.try_get("step")?,
+                command_id: stored.command_id,
+                // The guard has admitted the command already.
+                epoch: 0,
+            },
+            direction: if is_forward {
+                Direction::Forward
+            } else {
+                Direction::Backward
+            },
+            subject_id: stored.subject_id,
+            payload: stored.payload,
+            follows: stored.follows,
+            begin_by: time_left.and_then(|left| Instant::now().checked_add(seconds(left))),
+        };
+        Ok(Self {
+            handler: row.try_get("handler")?,
+            request,
+            traceparent: stored.traceparent,
+            is_asleep: row.try_get("is_asleep")?,
+            put_offs: row.try_get("put_offs")?,
+            put_off_since: row.try_get("since")?,
+            pause: Duration::ZERO,
+        })
+    }
+}
+
+fn seconds(seconds: f64) -> Duration {
+    Duration::try_from_secs_f64(seconds).unwrap_or_default()
+}
+
+fn column<'a, T>(calls: &'a [QueuedCall], value: impl Fn(&'a QueuedCall) -> T) -> Vec<T> {
+    calls.iter().map(value).collect()
+}
+
+/// Adds the calls to the end of the queue. One that is in it already keeps its place, and an undo replaces its step.
+///
+/// A call that is put off for long backs off, to once a minute after an hour and to once an hour at most.
+pub(super) fn add(statement: &mut Statement, calls: &[QueuedCall]) {
+    let time_left = |time: Instant| time.saturating_duration_since(Instant::now()).as_secs_f64();
+    let upsert = statement.with(
+        "calls_queued AS (
+             INSERT INTO tercet_queued_calls AS old
+             SELECT saga_id, step, direction, handler,
+                    clock_timestamp() + greatest(make_interval(secs => pause), least((now() - to_timestamp(coalesce(since, extract(epoch FROM now())))) / 60, '1 hour')),
+                    request, clock_timestamp() + make_interval(secs => time_left), is_asleep, put_offs,
+                    CASE WHEN put_offs > 0 THEN coalesce(to_timestamp(since), now()) END
+               FROM unnest($1::uuid[], $2::text[], $3::text[], $4::text[], $5::jsonb[], $6::float8[], $7::bool[], $8::int[], $9::float8[], $10::float8[])
+                    AS it (saga_id, step, direction, handler, request, time_left, is_asleep, put_offs, since, pause)
+                 ON CONFLICT (saga_id, step) DO UPDATE
+                SET (direction, handler, request, begin_by, is_asleep)
+                  = (excluded.direction, excluded.handler, excluded.request, excluded.begin_by, excluded.is_asleep),
+                    (turn, put_offs, put_off_since) = (
+                        SELECT old.turn, old.put_offs, old.put_off_since WHERE old.direction = excluded.direction UNION ALL
+                        SELECT excluded.turn, 0, NULL WHERE old.direction <> excluded.direction))",
+    );
+    upsert
+        .bind(column(calls, |call| call.request.key.saga_id))
+        .bind(column(calls, |call| &*call.request.key.step))
+        .bind(column(calls, |call| call.request.direction.as_str()))
+        .bind(column(calls, |call| &*call.handler))
+        .bind(column(calls, QueuedCall::stored_request))
+        .bind(column(calls, |call| call.request.begin_by.map(time_left)))
+        .bind(column(calls, |call| call.is_asleep))
+        .bind(column(calls, |call| call.put_offs))
+        .bind(column(calls, |call| call.put_off_since))
+        .bind(column(calls, |call| call.pause.as_secs_f64()));
+}
+
+pub(super) fn remove(statement: &mut Statement, commands: &[OpenCommand]) {
+    let (sagas, steps, _) = keys(commands);
+    // With the LIMIT, the planner expects one row, and looks each call up by its key.
+    let delete = statement.with(
+        "calls_removed AS (
+             DELETE FROM tercet_queued_calls AS call
+              USING (SELECT * FROM unnest($1::uuid[], $2::text[]) LIMIT cardinality($1)) AS it (saga_id, step)
+              WHERE (call.saga_id, call.step) = (it.saga_id, it.step))",
+    );
+    delete.bind(sagas).bind(steps);
+}
+
+/// Locks the steps of these commands, and returns the sagas of those that no other transaction has locked.
+pub(super) async fn lock_steps(
+    conn: &mut PgConnection,
+    commands: &[OpenCommand],
+) -> sqlx::Result<Vec<Uuid>> {
+    let (sagas, steps, _) = keys(commands);
+    let lock = sqlx::query_scalar(
+        "SELECT it.saga_id FROM unnest($1::uuid[], $2::text[]) AS it (saga_id, step), LATERAL (
+             SELECT FROM command_guards WHERE (saga_id, step, direction) = (it.saga_id, it.step, 'FORWARD')
+                FOR UPDATE SKIP LOCKED) AS guard",
+    );
+    lock.bind(sagas).bind(steps).fetch_all(conn).await
+}
+
+/// Returns whether the system takes a new call now, and none waits before it.
+pub(super) async fn is_open(
+    conn: &mut PgConnection,
+    system: &str,
+    handlers: &[&str],
+) -> sqlx::Result<bool> {
+    let sql = format!(
+        "SELECT bool_and(CASE WHEN opens > statement_timestamp() THEN was_put_off ELSE
+                    (SELECT turn FROM tercet_queued_calls AS call WHERE {IN_CLASS} ORDER BY turn LIMIT 1) <= statement_timestamp() IS NOT TRUE END)
+           FROM ({CLASSES}) AS class"
+    );
+    let query = sqlx::query_scalar(AssertSqlSafe(sql));
+    query.bind(system).bind(handlers).fetch_one(conn).await
+}
+
+/// Returns the time until a call of these handlers may begin, or `None` if none waits.
+pub(super) async fn next_turn(
+    conn: &mut PgConnection,
+    system: &str,
+    handlers: &[&str],
+) -> sqlx::Result<Option<Duration>> {
+    let sql = format!(
+        "SELECT extract(epoch FROM min(greatest(turn, opens)) - clock_timestamp())::float8 FROM ({CLASSES}) AS class,
+                LATERAL (SELECT turn FROM tercet_queued_calls AS call WHERE {IN_CLASS} ORDER BY turn LIMIT 1) AS first"
+    );
+    let query = sqlx::query_scalar::<_, Option<f64>>(AssertSqlSafe(sql));
+    Ok(query
+        .bind(system)
+        .bind(handlers)
+        .fetch_one(conn)
+        .await?
+        .map(seconds))
+}
+
+/// An end of the queue.
+#[derive(Clone, Copy)]
+pub(super) enum End {
+    Oldest,
+    Newest,
+}
+
+/// Locks the steps of up to `limit` calls whose turn has come, and returns those calls.
+pub(super) async fn lock_next(
+    conn: &mut PgConnection,
+    system: &str,
+    handlers: &[&str],
+    (end, limit): (End, usize),
+) -> sqlx::Result<Vec<QueuedCall>> {
+    let order = match end {
+        End::Oldest => "ORDER BY turn",
+        End::Newest => "ORDER BY turn DESC",
+    };
+    let sql = format!(
+        "WITH due AS MATERIALIZED (
+             SELECT first.* FROM ({CLASSES}) AS class, LATERAL (
+                    SELECT saga_id, step, turn FROM tercet_queued_calls AS call
+                     WHERE {IN_CLASS} AND turn <= statement_timestamp() {order} LIMIT $3 + {LOCKED_MAX}) AS first
+              WHERE opens <= statement_timestamp() {order})
+         SELECT saga_id, step FROM due, LATERAL (
+                SELECT FROM command_guards WHERE (saga_id, step, direction) = (due.saga_id, due.step, 'FORWARD')
+                   FOR UPDATE SKIP LOCKED) AS guard LIMIT $3"
+    );
+    let lock = sqlx::query_as(AssertSqlSafe(sql))
+        .bind(system)
+        .bind(handlers);
+    let limit = i64::try_from(limit).unwrap_or(1);
+    let locked: Vec<(Uuid, String)> = lock.bind(limit).fetch_all(&mut *conn).await?;
+    let (sagas, steps): (Vec<_>, Vec<_>) = locked.into_iter().unzip();
+    // A second statement, because another replica may have taken a call since the snapshot of the first.
+    let read = sqlx::query(
+        "SELECT call.*, extract(epoch FROM begin_by - clock_timestamp())::float8 AS time_left,
+                extract(epoch FROM put_off_since)::float8 AS since
+           FROM unnest($1::uuid[], $2::text[]) AS it (saga_id, step), LATERAL (
+                SELECT * FROM tercet_queued_calls WHERE (saga_id, step) = (it.saga_id, it.step) LIMIT 1) AS call
+          WHERE turn <= statement_timestamp()",
+    );
+    let rows = read.bind(sagas).bind(steps).fetch_all(conn).await?;
+    rows.iter().map(QueuedCall::from_row).collect()
+}
+
+/// Takes the next turn of a system with a rate. Returns false if another replica has taken it.
+pub(super) async fn take_turn(
+    conn: &mut PgConnection,
+    system: &str,
+    interval: Duration,
+) -> sqlx::Result<bool> {
+    let upsert = sqlx::query(
+        "INSERT INTO tercet_paces AS pace VALUES ($1, clock_timestamp() + make_interval(secs => $2), now())
+             ON CONFLICT (system) DO UPDATE SET next_call = clock_timestamp() + make_interval(secs => $2)
+          WHERE pace.next_call <= clock_timestamp()",
+    );
+    let taken = upsert.bind(system).bind(interval.as_secs_f64());
+    Ok(taken.execute(conn).await?.rows_affected() == 1)
+}
+
+/// Holds back the calls to a system after a "not now". If that call was put off before, the cause may be its own, so
+/// only calls like it wait.
+pub(super) async fn pause(
+    pool: &PgPool,
+    system: &str,
+    pause: Duration,
+    is_repeat: bool,
+) -> sqlx::Result<()> {
+    let upsert = sqlx::query(
+        "INSERT INTO tercet_paces AS pace SELECT $1, CASE WHEN $3 THEN now() ELSE until END, until
+           FROM (SELECT clock_timestamp() + make_interval(secs => $2) AS until) AS it
+             ON CONFLICT (system) DO UPDATE
+            SET next_call = greatest(pace.next_call, excluded.next_call), next_repeat = greatest(pace.next_repeat, excluded.next_repeat)",
+    );
+    let upsert = upsert
+        .bind(system)
+        .bind(pause.as_secs_f64())
+        .bind(is_repeat);
+    durable("outside.pause", upsert.execute(pool))
+        .await
+        .map(drop)
+}
