@@ -37,7 +37,7 @@ pub use participants::{
 };
 pub use store::{CORRUPT_ROW, INBOX_NAME, UNKNOWN_DEFINITION};
 #[doc(hidden)]
-pub use store::{FORMER_DATA, LEARNED_TERMS, SAGA_TERMS};
+pub use store::{FORMER_DATA, SAGA_TERMS, STEP_ARGUMENTS, STEP_DECISION, STEP_RESULT};
 pub use tercet_inbox::INBOX_SCHEMA;
 pub use transitions::NewSaga;
 pub use watchers::Watch;

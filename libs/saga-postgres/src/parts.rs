@@ -56,6 +56,7 @@ impl Parts {
         options: EngineOptions,
         batch_connections: u32,
         paused_subjects: Option<&'static str>,
+        restore_check: &'static str,
         solo: Option<Solo>,
     ) -> Self {
         let tasks = Tasks::new(&pool, options.answer_timeout);
@@ -64,6 +65,7 @@ impl Parts {
         let transitions = Arc::new(Transitions {
             registry,
             batches: BatchPool::new(&pool, batch_connections),
+            restore_check,
             solo,
             gate: Arc::clone(&gate),
             queue: Arc::new(Queue::new(options.queue_max)),

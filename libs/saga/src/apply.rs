@@ -73,6 +73,17 @@ impl<S: Saga> Outstanding<'_, S> {
                 self.next.flag_stuck(&why, "reported by the participant");
             }
             Verdict::Succeeded => self.succeeded(reply),
+            // A handler that has lost its rows runs again, and may refuse what it has done before.
+            Verdict::Refused(failure)
+                if self.next.is_behind
+                    && self.next.instance.status == Status::Running
+                    && self.step.class != Class::Retriable =>
+            {
+                self.hold(&format!(
+                    "{} was refused with {}",
+                    self.step.name, failure.reason
+                ));
+            }
             Verdict::Refused(failure)
                 if reply.may_have_taken_effect() && self.next.may_give_up(self.step) =>
             {
@@ -161,6 +172,10 @@ impl<S: Saga> Outstanding<'_, S> {
                 let detail = format!("{name} succeeded");
                 self.next.log(Entry::StepSucceeded, detail);
                 self.next.learn(name, reply);
+                let result = self.step.result_in(reply);
+                self.next
+                    .results
+                    .extend(result.map(|result| (name.to_owned(), result)));
                 self.next.run_from(self.index + 1);
             }
             Direction::Backward => {
@@ -454,6 +469,7 @@ impl<S: Saga> Outstanding<'_, S> {
 
     pub(crate) fn cancel(&mut self, failure: Failure) -> Judgement {
         match (self.next.instance.status, self.step.class) {
+            (Status::Running, Class::Compensatable) if self.next.is_behind => Judgement::TooEarly,
             (Status::Running, Class::Compensatable) => {
                 let detail = failure.message.clone();
                 self.next.log(Entry::CancelRequested, detail);

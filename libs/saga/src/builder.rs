@@ -13,12 +13,18 @@ use crate::{
     definition::Definition,
     effect::{Effect, Entry, LogEntry, SendCommand, Transition},
     error::Unrunnable,
-    input::{EndState, Judgement, RESTORED},
+    input::{EndState, Judgement, MAY_BE_BEHIND, RESTORED},
     instance::{Direction, Failure, Instance, Status, Wait, command_id, truncate},
+    results::Results,
     retry::Jitter,
     step::{Action, Class, Saga, Step, Undo},
+    terms::Terms,
 };
 
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "independent facts about a saga"
+)]
 pub(crate) struct TransitionBuilder<'a, S: Saga> {
     pub(crate) definition: &'a Definition<S>,
     pub(crate) instance: Instance<S::Data>,
@@ -31,6 +37,12 @@ pub(crate) struct TransitionBuilder<'a, S: Saga> {
     pub(crate) was_blocked: bool,
     /// [`Saved::restored`](crate::Saved::restored)
     pub(crate) was_restored: bool,
+    /// [`Saved::behind`](crate::Saved::behind)
+    pub(crate) is_behind: bool,
+    /// [`Saved::terms`](crate::Saved::terms)
+    pub(crate) terms: Option<&'a Terms>,
+    /// [`Saved::results`](crate::Saved::results), and that of the step which has just succeeded.
+    pub(crate) results: Results,
     /// [`Saved::former_data`](crate::Saved::former_data)
     pub(crate) former_data: &'a [(String, S::Data)],
     effects: Vec<Effect<S::Command, S::Local>>,
@@ -53,6 +65,9 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
             left_out: &[],
             was_blocked: false,
             was_restored: false,
+            is_behind: false,
+            terms: None,
+            results: Results::new(),
             former_data: &[],
             effects: Vec::new(),
             log: Vec::new(),
@@ -78,7 +93,7 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
     pub(crate) fn run_from(&mut self, index: usize) {
         for step in self.definition.steps().iter().skip(index) {
             match step.forward {
-                _ if !step.applies_to(self.instance.current()) => {
+                _ if !step.applies_with(self.instance.current(), &self.results) => {
                     self.move_to(step, Direction::Forward);
                     self.log(
                         Entry::NothingToUndo,
@@ -218,7 +233,7 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
                 for step in steps.iter().skip(outstanding + 1) {
                     if let Action::Local(local) = step.forward
                         && !self.was_left_out(step.name)
-                        && step.applies_to(self.instance.current())
+                        && step.applies_with(self.instance.current(), &self.results)
                     {
                         let local = local(self.instance.current());
                         self.run_locally(step, Direction::Forward, local);
@@ -351,7 +366,13 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
     }
 
     pub(crate) fn clear_stuck(&mut self, why: &str) {
-        if self.instance.stuck_reason.take().is_some() {
+        // `watch_restore` ends that one.
+        if self
+            .instance
+            .stuck_reason
+            .take_if(|reason| reason != MAY_BE_BEHIND)
+            .is_some()
+        {
             self.log(Entry::Unstuck, why.to_owned());
         }
     }

@@ -53,7 +53,9 @@ impl<S: Saga> TransitionBuilder<'_, S> {
         let timing = self.definition.timing();
         if self.is_asleep() && self.may_give_up_unanswered(step) {
             Duration::MAX // until its deadline
-        } else if self.is_long_wait(step) || (self.is_asleep() && !self.is_before_pivot(step)) {
+        } else if self.is_long_wait(step)
+            || (self.is_asleep() && (self.is_behind || !self.is_before_pivot(step)))
+        {
             timing.long_ask_delay(self.instance.asks)
         } else {
             timing.ask_delay(self.instance.asks)
@@ -91,10 +93,7 @@ impl<S: Saga> TransitionBuilder<'_, S> {
         if self.is_long_wait(step) || self.is_queued() {
             return later(self.now, Duration::MAX);
         }
-        if let Some(limit) = step
-            .wait_limit(&self.instance.data)
-            .filter(|_| self.is_asleep())
-        {
+        if let Some(limit) = self.limit_of_sleep(step) {
             return later(self.instance.step_since, limit);
         }
         let budget = self.definition.budget(step, self.instance.direction);
@@ -113,10 +112,22 @@ impl<S: Saga> TransitionBuilder<'_, S> {
         }
     }
 
+    /// Returns the limit of a command at which the saga sleeps.
+    fn limit_of_sleep(&self, step: &Step<S>) -> Option<Duration> {
+        let stated = step
+            .wait_limit(&self.instance.data)
+            .filter(|_| self.is_asleep())?;
+        Some(
+            self.terms
+                .and_then(|terms| terms.limit(step.name))
+                .unwrap_or(stated),
+        )
+    }
+
     /// Names the budget that ends at the [`deadline`](Self::deadline).
     pub(crate) fn describe_budget(&self, step: &Step<S>) -> String {
         let saga = &self.instance;
-        if let Some(limit) = step.wait_limit(&saga.data).filter(|_| self.is_asleep()) {
+        if let Some(limit) = self.limit_of_sleep(step) {
             return format!("its wait limit of {}", format_duration(limit));
         }
         let own = self.definition.budget(step, saga.direction);
@@ -137,7 +148,8 @@ impl<S: Saga> TransitionBuilder<'_, S> {
     /// Whether the saga compensates if the step has no outcome in time. Not if a database was restored: that
     /// is for an operator to decide.
     pub(crate) fn may_give_up(&self, step: &Step<S>) -> bool {
-        self.is_before_pivot(step) && self.instance.stuck_reason.as_deref() != Some(RESTORED)
+        let is_undone = self.instance.stuck_reason.as_deref() == Some(RESTORED);
+        self.is_before_pivot(step) && !is_undone && !self.is_behind
     }
 
     /// [`may_give_up`](Self::may_give_up) without an outcome. Not if the saga may come from a backup, unless an ack has
@@ -152,11 +164,22 @@ impl<S: Saga> TransitionBuilder<'_, S> {
     }
 }
 
+const UNITS: [(u128, &str); 4] = [(3_600_000, "h"), (60_000, "min"), (1_000, "s"), (1, "ms")];
+
 /// In the largest unit that divides it.
 pub(crate) fn format_duration(duration: Duration) -> String {
     let millis = duration.as_millis();
-    let mut units = [(3_600_000, "h"), (60_000, "min"), (1_000, "s")].into_iter();
-    let unit = units.find(|&(size, _)| millis.is_multiple_of(size));
+    let unit = UNITS
+        .into_iter()
+        .find(|&(size, _)| millis.is_multiple_of(size));
     let (size, name) = unit.unwrap_or((1, "ms"));
     format!("{} {name}", millis / size)
+}
+
+/// Reads what [`format_duration`] has written.
+pub(crate) fn parse_duration(text: &str) -> Option<Duration> {
+    let (count, name) = text.split_once(' ')?;
+    let (size, _) = UNITS.into_iter().find(|(_, unit)| *unit == name)?;
+    let millis = count.parse::<u128>().ok()?.saturating_mul(size);
+    Some(u64::try_from(millis).map_or(Duration::MAX, Duration::from_millis))
 }

@@ -6,7 +6,7 @@ use time::OffsetDateTime;
 
 use crate::{
     error::DefinitionError,
-    input::{CALL_QUEUED, OUTCOME_PENDING},
+    input::{CALL_QUEUED, MAY_BE_BEHIND, OUTCOME_PENDING},
     instance::{Direction, Instance},
     retry::{Timing, later},
     rule_set::Rules,
@@ -54,6 +54,7 @@ impl<S: Saga> Definition<S> {
         rules::order(&steps)?;
         rules::undos(&steps)?;
         rules::waits(&steps)?;
+        rules::deadline(&steps)?;
         timing.check(&steps.iter().map(|step| step.name).collect::<Vec<_>>())?;
         let definition = Self {
             kind,
@@ -165,7 +166,7 @@ impl<S: Saga> Definition<S> {
         self.find(step).is_some_and(|(_, step)| {
             let is_long = S::LONG_WAITS.contains(&reason) && step.class != Class::Compensatable;
             self.has_sdk_rules()
-                && ![OUTCOME_PENDING, CALL_QUEUED].contains(&reason)
+                && ![OUTCOME_PENDING, CALL_QUEUED, MAY_BE_BEHIND].contains(&reason)
                 && step.is_command()
                 && !(step.has_wait_limit() || is_long)
                 && self.stated_budget(step, Direction::Forward).is_none()
@@ -194,10 +195,16 @@ impl<S: Saga> Definition<S> {
     /// instance. Otherwise it need not read the saga's timeline.
     pub fn needs_timeline<D>(&self, saga: &Instance<D>, now: OffsetDateTime) -> bool {
         let is_late = later(saga.started_at, self.budget_before_pivot()) <= now;
-        let is_overdue = (self.deadline).is_some_and(|limit| later(saga.started_at, limit) <= now);
-        let has_history = |step: &Step<S>| step.is_conditional() || step.is_wait();
-        (is_late && self.has_sdk_rules())
-            || is_overdue
+        let has_history = |step: &Step<S>| {
+            step.is_conditional() || step.is_wait() || step.ignored_fields.is_some()
+        };
+        let can_sleep = self
+            .steps
+            .iter()
+            .any(|step| step.is_delay() || step.has_wait_limit());
+        // A restore raises the epoch.
+        (self.has_sdk_rules() && (is_late || can_sleep || saga.epoch > 1))
+            || self.deadline.is_some()
             || (saga.learned.is_some() && self.needs_former_data())
             || self.steps.iter().any(has_history)
     }

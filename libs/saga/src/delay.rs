@@ -21,6 +21,7 @@ impl<D> Delay<D> {
     pub(crate) fn end(&self, since: OffsetDateTime, data: &D) -> OffsetDateTime {
         match self {
             Self::For(duration) => later(since, *duration),
+            Self::ForData(duration) => later(since, duration(data)),
             Self::Until(time) => {
                 let since_epoch = time(data).duration_since(SystemTime::UNIX_EPOCH);
                 later(OffsetDateTime::UNIX_EPOCH, since_epoch.unwrap_or_default())
@@ -31,7 +32,14 @@ impl<D> Delay<D> {
 
 impl<S: Saga> TransitionBuilder<'_, S> {
     fn end_of(&self, delay: &Delay<S::Data>) -> OffsetDateTime {
-        delay.end(self.instance.step_since, self.instance.current())
+        let since = self.instance.step_since;
+        match self
+            .terms
+            .and_then(|terms| terms.limit(&self.instance.step))
+        {
+            Some(limit) => later(since, limit),
+            None => delay.end(since, self.instance.current()),
+        }
     }
 
     pub(crate) fn sleep(&mut self, step: &Step<S>, delay: &Delay<S::Data>) {
@@ -75,7 +83,7 @@ impl<S: Saga> Outstanding<'_, S> {
     /// an engine has kept arrives at the moment at which the wait begins, and always counts.
     fn decide(&mut self, delay: &Delay<S::Data>, command_id: &str, reply: &S::Reply) -> Judgement {
         let (now, end) = (self.next.now, self.next.end_of(delay));
-        if now >= end && now > self.next.instance.step_since && !self.may_have_lost_decision() {
+        if now >= end && now > self.next.instance.step_since && !self.next.is_behind {
             let late = self.late(command_id, "the wait's limit came first");
             self.wake(delay);
             return late;
@@ -94,22 +102,14 @@ impl<S: Saga> Outstanding<'_, S> {
         Judgement::Applied
     }
 
-    /// A restored saga may have been decided and finished in the lost time. Its limit must not undo that.
-    fn may_have_lost_decision(&self) -> bool {
-        self.next.was_restored && self.step.otherwise == Some(Otherwise::Undo)
-    }
-
     fn wake(&mut self, delay: &Delay<S::Data>) {
         let name = self.step.name;
         if self.next.now < self.next.end_of(delay) {
             return self.next.sleep(self.step, delay);
         }
-        if self.may_have_lost_decision() {
-            self.next.set_wait(Wait::Acked, Some(DECISION.to_owned()));
-            let pause = self.next.definition.timing().cap_elsewhere;
-            self.next.instance.next_action_at = Some(later(self.next.now, pause));
-            let why = "the limit has passed, but a restore may have lost the decision";
-            return self.next.flag_stuck(TIME_IS_UP, why);
+        // After the pivot, nothing can have ended a plain delay early.
+        if self.next.is_behind && (self.step.is_wait() || self.next.is_before_pivot(self.step)) {
+            return self.hold(&format!("the limit of {name} has passed"));
         }
         let detail = match self.step.otherwise {
             None => format!("{name} has passed"),

@@ -115,6 +115,14 @@ pub enum DefinitionError {
         /// The step's name.
         step: &'static str,
     },
+    /// A delay before the pivot ends after the saga's deadline, which would undo every saga that reaches it.
+    #[error(
+        "step {step}: this delay ends after DEADLINE, so no saga would pass it; the deadline counts from the saga's start"
+    )]
+    DelayOutlastsDeadline {
+        /// The step's name.
+        step: &'static str,
+    },
     /// A wait after the pivot is to compensate at its limit, but nothing is undone there.
     #[error("step {step}: nothing is undone after the pivot, so use Otherwise::Continue")]
     WaitUndoesTooLate {

@@ -11,6 +11,10 @@ pub const COMMAND_REJECTED: &str = "COMMAND_REJECTED";
 /// A saga is stuck for this reason when the participant says that the step was undone, and this saga did not undo it.
 /// One of the databases was restored from a backup. An operator must decide; no timeout does.
 pub const RESTORED: &str = "RESTORED";
+/// A saga is stuck for this reason while it [may have gone on](crate::Saved::behind) in the time that a restore has lost.
+pub const MAY_BE_BEHIND: &str = "MAY_BE_BEHIND";
+/// This is the detail of the timeline's line `RESUMED` from which on a saga is no longer [behind](crate::Saved::behind).
+pub const CAUGHT_UP: &str = "CAUGHT_UP";
 /// A saga waits for this reason while the participant has the command and no outcome yet.
 pub const OUTCOME_PENDING: &str = "OUTCOME_PENDING";
 /// A saga waits for this reason at a [delay](crate::Step::delay), which ends with the saga's timer.
@@ -157,7 +161,7 @@ pub enum Judgement {
     /// The input is a cancel after the pivot was saved as outstanding, or a request to close a saga as undone after its
     /// pivot succeeded.
     TooLate,
-    /// The input is a request to close a saga that is not stuck and may still finish, or to skip a step that cannot be
-    /// skipped now.
+    /// The input is a request to close a saga that is not stuck and may still finish, to skip a step that cannot be
+    /// skipped now, or to undo a saga that is [behind](crate::Saved::behind).
     TooEarly,
 }

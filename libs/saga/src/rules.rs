@@ -147,6 +147,23 @@ pub(crate) fn waits<S: Saga>(steps: &[Step<S>]) -> Result<(), DefinitionError> {
     }
 }
 
+/// A saga can pass its delays before its deadline. A wait may be decided at once, and conditions may exclude each other.
+pub(crate) fn deadline<S: Saga>(steps: &[Step<S>]) -> Result<(), DefinitionError> {
+    let is_delay =
+        |step: &&Step<S>| step.class == Class::Compensatable && step.is_delay() && !step.is_wait();
+    let mut passed = Duration::ZERO;
+    for step in steps.iter().filter(is_delay) {
+        let end = passed.saturating_add(step.fixed_limit().unwrap_or_default());
+        if S::DEADLINE.is_some_and(|deadline| deadline <= end) {
+            return Err(DefinitionError::DelayOutlastsDeadline { step: step.name });
+        }
+        if !step.is_conditional() {
+            passed = end;
+        }
+    }
+    Ok(())
+}
+
 /// Changes whenever other steps than those that a running saga started with would continue it.
 pub(crate) fn hash<S: Saga>(steps: &[Step<S>]) -> String {
     let mut digest = Sha256::new();

@@ -3,6 +3,8 @@
 //! The budgets of steps pause while a command is queued, and start again after downtime. This limit has no such rule,
 //! so it is applied before and after theirs: an overdue saga is given up first, and no timer is left beyond it.
 
+use std::time::Duration;
+
 use time::OffsetDateTime;
 
 use crate::{
@@ -13,18 +15,27 @@ use crate::{
     instance::{Failure, Instance, Status},
     retry::later,
     step::{Class, Saga},
+    terms::Terms,
 };
 
 impl<S: Saga> TransitionBuilder<'_, S> {
     /// A restored saga has no deadline, because it may have passed its pivot in the lost time.
     pub(crate) fn saga_deadline(&self) -> Option<OffsetDateTime> {
         let applies = self.instance.status == Status::Running && !self.was_restored;
-        let limit = self.definition.deadline.filter(|_| applies)?;
-        Some(later(self.instance.started_at, limit))
+        Some(later(
+            self.instance.started_at,
+            self.time_allowed().filter(|_| applies)?,
+        ))
+    }
+
+    /// A release can free live sagas from their deadline, but gives none to those that have begun without.
+    fn time_allowed(&self) -> Option<Duration> {
+        let stated = self.definition.deadline?;
+        self.terms.map_or(Some(stated), Terms::deadline)
     }
 
     fn describe_saga_deadline(&self) -> String {
-        let limit = format_duration(self.definition.deadline.unwrap_or_default());
+        let limit = format_duration(self.time_allowed().unwrap_or_default());
         format!("the saga's deadline of {limit} has passed")
     }
 

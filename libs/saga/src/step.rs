@@ -7,8 +7,9 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use serde_json::Value;
 
-use crate::{instance::Failure, rule_set::Rules};
+use crate::{instance::Failure, results::Results, rule_set::Rules};
 
 pub(crate) const BUDGET_BEFORE_PIVOT: Duration = Duration::from_mins(8);
 
@@ -26,11 +27,15 @@ pub trait Saga: Send + Sync + 'static + Sized {
     /// outstanding at that time is flagged as stuck, and continues. Only a [restored](crate::Saved::restored) saga has
     /// no deadline.
     const DEADLINE: Option<Duration> = None;
-    /// Whether stored fields must not be lost. If this is true and a stored saga has
-    /// [a field that `Data` ignores](crate::lost_fields), for example after a rename, the engine flags it as stuck and
-    /// changes nothing else. Otherwise the saga continues without that field.
-    const KEEPS_FIELDS: bool = false;
-    /// The fields that were removed from `Data` on purpose. A nested one is named as in `payee.iban`.
+    /// Whether a saga keeps the deadline and the limits of delays and waits that it has begun with. Set it to false if a
+    /// release's new limits are meant for live sagas too. Only sagas of the SDK store [their terms](crate::Terms).
+    const KEEPS_TERMS: bool = true;
+    /// Whether stored fields must not be lost. If a stored saga has [a field that `Data` ignores](crate::lost_fields),
+    /// for example after a rename, the engine flags it as stuck and changes nothing else. The same holds for
+    /// [a field of a decision or a result](Step::lost_fields). If this is false, the saga continues without that field.
+    const KEEPS_FIELDS: bool = true;
+    /// The fields that were removed from `Data` on purpose. A nested one is named as in `payee.iban`, and one of a
+    /// result after its step, as in `review.limit`.
     const DROPPED_FIELDS: &'static [&'static str] = &[];
     /// The reasons of a [`Notice::Waiting`] that may last for days. An undo, the pivot or a later step that waits
     /// for one of them spends no budget, and its command is sent again at most
@@ -88,6 +93,11 @@ pub trait Reply: Clone + fmt::Debug + Send {
 
     /// Returns what the reply means to the saga. The reply to a finished undo is [`Verdict::Succeeded`].
     fn verdict(&self) -> Verdict;
+
+    /// Returns the result of a step that has succeeded, for [conditions](Step::only_if_result).
+    fn result(&self) -> Option<Value> {
+        None
+    }
 
     /// Returns, for a refusal before the pivot, whether an earlier attempt may have taken effect, for example a call
     /// that timed out. Then the refused step is undone too.
@@ -161,7 +171,9 @@ pub struct Step<S: Saga> {
     pub(crate) attempts_max: Option<u32>,
     pub(crate) wait_max: Option<WaitLimit<S::Data>>,
     pub(crate) wait_needs_undo: bool,
-    pub(crate) condition: Option<fn(&S::Data) -> bool>,
+    pub(crate) condition: Option<Condition<S::Data>>,
+    pub(crate) participant: Option<&'static str>,
+    pub(crate) ignored_fields: Option<fn(&Value) -> Vec<String>>,
     /// Only a delay that a decision can end has this.
     pub(crate) otherwise: Option<Otherwise>,
     pub(crate) undo_sees_learned: bool,
@@ -184,6 +196,8 @@ impl<D> WaitLimit<D> {
 /// A pure function, so a panic leaves nothing half changed.
 type MakeCommand<D, C> = AssertUnwindSafe<Box<dyn Fn(&D) -> C + Send + Sync>>;
 
+type Condition<D> = AssertUnwindSafe<Box<dyn Fn(&D, &Results) -> bool + Send + Sync>>;
+
 pub(crate) enum Action<S: Saga> {
     Command(MakeCommand<S::Data, S::Command>),
     Local(fn(&S::Data) -> S::Local),
@@ -192,6 +206,7 @@ pub(crate) enum Action<S: Saga> {
 
 pub(crate) enum Delay<D> {
     For(Duration),
+    ForData(fn(&D) -> Duration),
     Until(fn(&D) -> SystemTime),
 }
 
@@ -271,6 +286,18 @@ impl<S: Saga> Step<S> {
         }
     }
 
+    /// Creates a [`wait`](Self::wait) whose limit is in the saga's data.
+    pub fn wait_for(
+        name: &'static str,
+        limit: fn(&S::Data) -> Duration,
+        otherwise: Otherwise,
+    ) -> Self {
+        Self {
+            forward: Action::Delay(Delay::ForData(limit)),
+            ..Self::wait(name, Duration::ZERO, otherwise)
+        }
+    }
+
     /// Creates a [`wait`](Self::wait) that ends at a time in the saga's data.
     pub fn wait_until(
         name: &'static str,
@@ -288,7 +315,7 @@ impl<S: Saga> Step<S> {
     #[must_use]
     pub fn only_if(self, condition: fn(&S::Data) -> bool) -> Self {
         Self {
-            condition: Some(condition),
+            condition: Some(AssertUnwindSafe(Box::new(move |data, _| condition(data)))),
             ..self
         }
     }
@@ -304,6 +331,8 @@ impl<S: Saga> Step<S> {
             wait_max: None,
             wait_needs_undo: false,
             condition: None,
+            participant: None,
+            ignored_fields: None,
             otherwise: None,
             undo_sees_learned: false,
         }
@@ -483,9 +512,15 @@ impl<S: Saga> Step<S> {
         self.condition.is_some()
     }
 
-    /// Returns whether the step runs for this data.
+    /// Returns whether the step runs for this data, if no step has a result.
     pub fn applies_to(&self, data: &S::Data) -> bool {
-        self.condition.is_none_or(|holds| holds(data))
+        self.applies_with(data, &Results::new())
+    }
+
+    pub(crate) fn applies_with(&self, data: &S::Data, results: &Results) -> bool {
+        self.condition
+            .as_ref()
+            .is_none_or(|holds| holds.0(data, results))
     }
 
     /// Returns whether the saga may sleep until the step's outcome: see [`may_wait`](Self::may_wait).
@@ -521,6 +556,8 @@ impl<S: Saga> Step<S> {
             wait_max: self.wait_max,
             wait_needs_undo: self.wait_needs_undo,
             condition: self.condition,
+            participant: self.participant,
+            ignored_fields: self.ignored_fields,
             otherwise: self.otherwise,
             undo_sees_learned: self.undo_sees_learned,
         }

@@ -1,101 +1,116 @@
-//! What a definition states beside its [hash](crate::DefinitionId::hash).
+//! The time limits that a saga keeps for its whole life.
 //!
-//! A saga runs only with the steps that it began with, but a later release can give those steps other limits and
-//! conditions. An engine can store these *terms* at a saga's start, and compare them before a deployment.
+//! A saga's hash fixes only its steps. Their limits are code, which the next release can change while the saga sleeps.
+//! So an engine stores them as the saga's *terms*, and gives them to [each transition](crate::Saved::terms).
 
-use time::OffsetDateTime;
+use std::{collections::BTreeMap, time::Duration};
+
+use serde::{Deserialize, Serialize};
 
 use crate::{
-    deadlines::format_duration,
+    deadlines::{format_duration, parse_duration},
     definition::Definition,
-    instance::Direction,
-    retry::Timing,
-    step::{Action, Class, Delay, Saga, Step, WaitLimit},
+    instance::Instance,
+    step::{Action, Delay, Saga, Step, WaitLimit},
 };
 
-/// These are for `tercet-sdk`. A term is a name and a value, and is left out if it has its default.
-#[doc(hidden)]
-impl<S: Saga> Definition<S> {
-    /// Returns the terms of the whole saga.
-    pub fn terms(&self) -> Vec<(&'static str, String)> {
-        let pauses = |timing: &Timing| {
-            // No `..`, so that a new setting must be placed. Those with `_` are among the terms of the steps.
-            let Timing {
-                first_try,
-                cap_before_pivot,
-                cap_elsewhere,
-                cap_cannot_connect,
-                ask_first,
-                ask_cap,
-                attempts_max: _,
-                budget_default: _,
-                before_pivot: _,
-                budgets: _,
-            } = *timing;
-            let caps = [cap_before_pivot, cap_elsewhere, cap_cannot_connect, ask_cap];
-            let all = [first_try, ask_first].into_iter().chain(caps);
-            all.map(format_duration).collect::<Vec<_>>().join(", ")
-        };
-        let (own, common) = (pauses(self.timing()), self.stated_budget_before_pivot());
-        let long_waits = S::LONG_WAITS.join(", ");
-        stated([
-            ("deadline", self.deadline.map(format_duration)),
-            ("budget before the pivot", common.map(format_duration)),
-            ("pauses", (own != pauses(&Timing::default())).then_some(own)),
-            ("long waits", (!long_waits.is_empty()).then_some(long_waits)),
-        ])
+/// Stands for the whole saga, in the place of a step's name.
+const SAGA: &str = "";
+
+/// A saga's [deadline](Saga::DEADLINE), and how long it sleeps at each delay and each wait.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Terms(BTreeMap<String, Term>);
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Term {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    deadline: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    limit: Option<String>,
+}
+
+impl Terms {
+    /// Returns the saga's deadline.
+    pub fn deadline(&self) -> Option<Duration> {
+        parse_duration(self.0.get(SAGA)?.deadline.as_ref()?)
     }
 
-    /// Returns the terms of a step, except for its commands. It calls the step's functions only if there is `data`.
-    pub fn terms_of(&self, step: &Step<S>, data: Option<&S::Data>) -> Vec<(&'static str, String)> {
-        let runs = data.map(|data| step.applies_to(data));
-        // The functions of a step that is left out may not work for this data.
-        let data = data.filter(|_| runs == Some(true));
-        let limit = match (&step.forward, &step.wait_max) {
-            (Action::Delay(Delay::For(duration)), _) => Some(format_duration(*duration)),
-            (Action::Delay(until), _) => {
-                data.map(|data| until.end(OffsetDateTime::UNIX_EPOCH, data).to_string())
+    /// Returns how long the saga sleeps at this step at most, if that is settled.
+    pub fn limit(&self, step: &str) -> Option<Duration> {
+        parse_duration(self.0.get(step)?.limit.as_ref()?)
+    }
+
+    fn set_limit(&mut self, step: &str, limit: Duration) {
+        // The text has whole milliseconds, and no sleep may end early.
+        let limit = Some(format_duration(
+            limit.saturating_add(Duration::from_nanos(999_999)),
+        ));
+        self.0.insert(
+            step.to_owned(),
+            Term {
+                deadline: None,
+                limit,
+            },
+        );
+    }
+}
+
+/// Combines the terms of a saga's start with those that were settled later.
+impl FromIterator<Self> for Terms {
+    fn from_iter<I: IntoIterator<Item = Self>>(all: I) -> Self {
+        Self(all.into_iter().flat_map(|terms| terms.0).collect())
+    }
+}
+
+impl<S: Saga> Step<S> {
+    /// Returns how long every saga sleeps at this step at most, unless its data decides that.
+    pub fn fixed_limit(&self) -> Option<Duration> {
+        match (&self.forward, &self.wait_max) {
+            (Action::Delay(Delay::For(limit)), _) | (_, Some(WaitLimit::Fixed(limit))) => {
+                Some(*limit)
             }
-            (_, Some(WaitLimit::Fixed(limit))) => Some(format_duration(*limit)),
-            _ => data
-                .and_then(|data| step.wait_limit(data))
-                .map(format_duration),
-        };
-        let budget = |direction| {
-            let budget = self.stated_budget(step, direction);
-            budget.filter(|_| step.is_command()).map(format_duration)
-        };
-        let general = self.timing().attempts_max;
-        let errors = step.attempts_max.or(general).filter(|_| step.is_command());
-        let condition = runs.filter(|_| step.is_conditional());
-        stated([
-            ("condition", condition.map(|runs| runs.to_string())),
-            ("limit", limit),
-            ("budget", budget(Direction::Forward)),
-            ("undo's budget", budget(Direction::Backward)),
-            ("limit of errors", errors.map(|max| max.to_string())),
-        ])
-    }
-
-    /// Returns when the timer of a saga fires that sleeps at `step` since `since`, if it sleeps there without asking.
-    pub fn end_of_sleep(
-        &self,
-        step: &Step<S>,
-        since: OffsetDateTime,
-        at_start: &S::Data,
-        current: &S::Data,
-    ) -> Option<OffsetDateTime> {
-        match &step.forward {
-            Action::Delay(delay) => Some(delay.end(since, current)),
-            _ if step.class != Class::Compensatable => None,
-            _ => Some(Delay::For(step.wait_limit(at_start)?).end(since, current)),
+            _ => None,
         }
     }
 }
 
-fn stated<const N: usize>(
-    terms: [(&'static str, Option<String>); N],
-) -> Vec<(&'static str, String)> {
-    let with_value = |(name, value): (_, Option<_>)| Some((name, value?));
-    terms.into_iter().filter_map(with_value).collect()
+impl<S: Saga> Definition<S> {
+    /// Returns the terms to store at a saga's start, if it has any.
+    pub fn terms(&self) -> Option<Terms> {
+        let mut terms = Terms::default();
+        if let Some(deadline) = self.deadline {
+            let deadline = Some(format_duration(deadline));
+            terms.0.insert(
+                SAGA.to_owned(),
+                Term {
+                    deadline,
+                    limit: None,
+                },
+            );
+        }
+        for step in self.steps() {
+            if let Some(limit) = step.fixed_limit() {
+                terms.set_limit(step.name, limit);
+            }
+        }
+        (self.has_sdk_rules() && !terms.0.is_empty()).then_some(terms)
+    }
+
+    /// Returns the terms to add to `kept` after a transition. A limit that comes from the saga's data is settled when
+    /// the saga falls asleep at that step.
+    pub fn terms_of_sleep(&self, saga: &Instance<S::Data>, kept: &Terms) -> Option<Terms> {
+        if !self.has_sdk_rules() || !self.is_asleep(saga) || kept.limit(&saga.step).is_some() {
+            return None;
+        }
+        let (_, step) = self.find(&saga.step)?;
+        let limit = match &step.forward {
+            Action::Delay(delay) => (delay.end(saga.step_since, saga.current()) - saga.step_since)
+                .try_into()
+                .unwrap_or_default(),
+            _ => step.wait_limit(&saga.data)?,
+        };
+        let mut terms = Terms::default();
+        terms.set_limit(step.name, limit);
+        Some(terms)
+    }
 }

@@ -29,8 +29,10 @@ use crate::{
     error::Unrunnable,
     input::{Input, Judgement},
     instance::{Direction, Instance, Status, Wait},
+    results::Results,
     retry::Jitter,
     step::{Action, Saga},
+    terms::Terms,
 };
 
 /// Starts a saga: local steps run immediately, the first command becomes outstanding.
@@ -103,6 +105,9 @@ pub struct Saved<'a, S: Saga> {
     was_restored: bool,
     former_data: &'a [(String, S::Data)],
     saved_at: OffsetDateTime,
+    is_behind: bool,
+    terms: Option<&'a Terms>,
+    results: Option<&'a Results>,
 }
 
 impl<'a, S: Saga> Saved<'a, S> {
@@ -116,6 +121,9 @@ impl<'a, S: Saga> Saved<'a, S> {
             was_restored: false,
             former_data: &[],
             saved_at: instance.step_since,
+            is_behind: false,
+            terms: None,
+            results: None,
         }
     }
 
@@ -143,9 +151,32 @@ impl<'a, S: Saga> Saved<'a, S> {
         }
     }
 
-    /// Sets whether the saga was restored from a backup. It may have finished in the lost time, so it has no
-    /// [deadline](Saga::DEADLINE). And where [a wait](crate::Step::wait) would compensate at its limit, the saga is
-    /// flagged as stuck instead, and still takes the decision.
+    /// Sets the [terms](Definition::terms) that the saga has stored. Without them, it has those of the definition.
+    #[must_use]
+    pub fn terms(self, terms: &'a Terms) -> Self {
+        let terms = (S::KEEPS_TERMS && self.definition.has_sdk_rules()).then_some(terms);
+        Self { terms, ..self }
+    }
+
+    /// Sets the results of the saga's steps so far, for [conditions](crate::Step::only_if_result).
+    #[must_use]
+    pub fn results(self, results: &'a Results) -> Self {
+        Self {
+            results: Some(results),
+            ..self
+        }
+    }
+
+    /// Sets whether a [restored](Self::restored) saga may still be behind what has happened in the lost time. It is
+    /// then flagged with [`MAY_BE_BEHIND`](crate::MAY_BE_BEHIND), undoes nothing and acts on no limit. An operator's
+    /// retry ends that, with the line [`CAUGHT_UP`](crate::CAUGHT_UP).
+    #[must_use]
+    pub fn behind(self, is_behind: bool) -> Self {
+        Self { is_behind, ..self }
+    }
+
+    /// Sets whether the saga was restored from a backup. It may have passed its pivot in the lost time, so it has no
+    /// [deadline](Saga::DEADLINE).
     #[must_use]
     pub fn restored(self, was_restored: bool) -> Self {
         Self {
@@ -172,6 +203,9 @@ impl<'a, S: Saga> Saved<'a, S> {
         jitter: Jitter,
     ) -> Result<Transition<S>, Unrunnable> {
         self.change(now, jitter, |saga| {
+            if let Input::Retry { .. } = input {
+                saga.next.catch_up();
+            }
             if let Some(judgement) = saga.give_up_if_overdue(&input) {
                 return Ok(judgement);
             }
@@ -220,6 +254,9 @@ impl<'a, S: Saga> Saved<'a, S> {
             was_restored,
             former_data,
             saved_at,
+            is_behind,
+            terms,
+            results,
         } = *self;
         let (index, step) =
             definition
@@ -235,6 +272,8 @@ impl<'a, S: Saga> Saved<'a, S> {
         next.was_blocked = was_blocked;
         next.was_restored = was_restored;
         next.former_data = former_data;
+        (next.is_behind, next.terms) = (is_behind, terms);
+        next.results = results.cloned().unwrap_or_default();
         next.credit_queue_time(saved_at);
         let mut saga = Outstanding { next, index, step };
         let judgement = apply(&mut saga)?;
@@ -242,6 +281,7 @@ impl<'a, S: Saga> Saved<'a, S> {
         if let Judgement::Ignored | Judgement::TooLate | Judgement::TooEarly = judgement {
             saga.next.instance.step_since = instance.step_since;
         }
+        saga.next.watch_restore();
         if saga.next.instance != *instance {
             saga.next.watch_saga_deadline(Some(instance));
         }

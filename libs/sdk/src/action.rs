@@ -10,7 +10,7 @@ use std::{
 
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value;
-use tercet_saga::{Class, Failure, Saga, Step};
+use tercet_saga::{Class, Failure, Saga, Step, StepRef};
 
 use crate::{
     command::{Command, Reply, Results},
@@ -76,10 +76,13 @@ impl<A, R: DeserializeOwned> Action<A, R> {
     /// Returns the result in `reply`, if `step` is this action's step and the result can be read as an `R`. Use it in
     /// [`Saga::learn_from`].
     pub fn result_in(self, step: &str, reply: &Reply) -> Option<R> {
-        match reply {
-            Reply::Done(result) if step == self.step => R::deserialize(result).ok(),
-            _ => None,
-        }
+        reply.result_if(step == self.step)
+    }
+}
+
+impl<A, R> From<Action<A, R>> for StepRef<R> {
+    fn from(action: Action<A, R>) -> Self {
+        Self::new(action.step, Some(action.participant))
     }
 }
 
@@ -118,10 +121,9 @@ impl<A: Serialize + 'static, R: DeserializeOwned + 'static> Action<A, R> {
         command: impl Fn(&'static str, &D) -> Command + Send + Sync + 'static,
     ) -> Planned<D, R> {
         Planned {
-            step: self.step,
+            step: self.into(),
             name: self.name,
             command: Arc::new(command),
-            result: PhantomData,
         }
     }
 }
@@ -134,16 +136,15 @@ type MakeCommand<D> = dyn Fn(&'static str, &D) -> Command + Send + Sync;
 #[must_use]
 #[non_exhaustive]
 pub struct Planned<D, R> {
-    step: &'static str,
+    step: StepRef<R>,
     name: &'static str,
     command: Arc<MakeCommand<D>>,
-    result: PhantomData<fn() -> R>,
 }
 
 impl<D: 'static, R: DeserializeOwned + 'static> Planned<D, R> {
     /// Makes a step before the pivot, which the action's own undo compensates. Add that handler with
     /// [`Service::handle_undo`](crate::Service::handle_undo) and the same action. The undo gets the step's argument,
-    /// also if [`Saga::learn_from`] has changed the data since.
+    /// also if [`Saga::learn_from`] has changed the data since, or a deployment has changed the code.
     pub fn undoable<S: Saga<Data = D, Command = Command>>(self) -> Step<S> {
         let (name, command) = (undo_name(self.name), Arc::clone(&self.command));
         self.of(Class::Compensatable)
@@ -185,7 +186,7 @@ impl<D: 'static, R: DeserializeOwned + 'static> Planned<D, R> {
             command,
             ..
         } = self;
-        Step::sending(step, class, move |data| command(name, data))
+        Step::sending(step.name, class, move |data| command(name, data)).declared_as(&step)
     }
 }
 
@@ -233,18 +234,18 @@ impl Results {
     ///
     /// # Errors
     /// Fails if the step has no result, or if an earlier release has stored one that cannot be read as an `R`.
-    pub fn of<A, R: DeserializeOwned>(&self, action: Action<A, R>) -> Result<R> {
-        let missing = |_| format!("the step {} has no result", action.step).into();
+    pub fn of<R: DeserializeOwned>(&self, action: impl Into<StepRef<R>>) -> Result<R> {
+        let name = action.into().name;
+        let missing = |_| format!("the step {name} has no result").into();
         // Null is not stored.
-        self.get(action)?
-            .map_or_else(|| R::deserialize(&Value::Null).map_err(missing), Ok)
+        typed(self.0.get(name))?.map_or_else(|| R::deserialize(&Value::Null).map_err(missing), Ok)
     }
 
     /// Returns the result of the step of `action`, or `None` if there is none. Use it in place of [`of`](Self::of) for
     /// a step that may not have run, or that an operator may have skipped. For a [`Wait`](crate::Wait), `None` means
     /// that it has had no decision.
-    pub fn get<A, R: DeserializeOwned>(&self, action: Action<A, R>) -> Result<Option<R>> {
-        typed(self.0.get(action.step))
+    pub fn get<R: DeserializeOwned>(&self, action: impl Into<StepRef<R>>) -> Result<Option<R>> {
+        typed(self.0.get(action.into().name))
     }
 }
 
@@ -292,6 +293,6 @@ impl<A, R> fmt::Debug for Undo<A, R> {
 
 impl<D, R> fmt::Debug for Planned<D, R> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.step)
+        self.step.fmt(f)
     }
 }

@@ -146,6 +146,13 @@ impl Reply {
         Self::Waiting(reason.into())
     }
 
+    pub(crate) fn result_if<R: serde::de::DeserializeOwned>(&self, is_its_step: bool) -> Option<R> {
+        match self {
+            Self::Done(result) if is_its_step => R::deserialize(result).ok(),
+            _ => None,
+        }
+    }
+
     /// An error in place of a reply that could never be saved.
     pub(crate) fn storable(self) -> crate::Result<Self> {
         if has_nul(&self.to_event().1) {
@@ -232,6 +239,13 @@ impl tercet_saga::Reply for Reply {
             Self::Done(_) => Verdict::Succeeded,
             Self::Refused(failure) => Verdict::Refused(failure.clone()),
             Self::Waiting(reason) => Verdict::Info(Notice::Waiting(reason.clone())),
+        }
+    }
+
+    fn result(&self) -> Option<Value> {
+        match self {
+            Self::Done(result) if !result.is_null() => Some(result.clone()),
+            Self::Done(_) | Self::Refused(_) | Self::Waiting(_) => None,
         }
     }
 

@@ -1,35 +1,71 @@
-//! Checks whether a program can continue the live sagas: it must read their data, have their remaining handlers,
-//! and keep [their terms](crate::terms).
+//! Checks whether a program can continue the live sagas: it must read their data and their results, and have their
+//! remaining handlers.
 
 use std::{
-    collections::{BTreeMap, HashMap, HashSet},
+    collections::{BTreeMap, BTreeSet, HashMap, HashSet},
     fmt,
     panic::{AssertUnwindSafe, catch_unwind},
     sync::Arc,
+    time::Duration,
 };
 
-use serde::Deserialize as _;
+use serde::{Deserialize as _, de::DeserializeOwned};
 use serde_json::Value;
-use sqlx::{PgConnection, PgPool, Row as _, postgres::PgRow};
+use sqlx::{PgConnection, PgPool, Row as _, postgres::PgRow, types::Json};
 use tercet_participant::Direction;
 use tercet_saga::{
-    COMMAND_REJECTED, Class, Definition, DefinitionId, STEP_LEFT_OUT, Saga, lost_fields,
+    COMMAND_REJECTED, Class, Definition, DefinitionId, STEP_LEFT_OUT, Saga, Step, Terms,
+    lost_fields,
 };
 use tercet_saga_postgres::{
-    Engine, Error::StepsChanged, FORMER_DATA, LEARNED_TERMS, SAGA_TERMS, admin::SagaView,
+    Engine, Error::StepsChanged, FORMER_DATA, SAGA_TERMS, STEP_ARGUMENTS, STEP_DECISION,
+    STEP_RESULT, admin::SagaView,
 };
 use uuid::Uuid;
 
-use crate::{command::Command, error::Result, participant::Named, terms};
+use crate::{
+    arguments::{Arguments, upgraded},
+    command::Command,
+    error::Result,
+    participant::Named,
+};
 
-/// In the order of the index of live sagas.
+/// In the order of the index of live sagas. `lines` has the entries `$2` of each timeline.
 const LIVE: &str = "
-    SELECT *, clock_timestamp() AS now, ARRAY(SELECT step FROM saga_log WHERE saga_id = sagas.id AND entry = $2) AS left_out,
-           (SELECT detail::jsonb FROM saga_log WHERE saga_id = sagas.id AND entry = $3 LIMIT 1) AS terms,
-           (SELECT detail::jsonb FROM saga_log WHERE saga_id = sagas.id AND entry = $4 ORDER BY seq DESC LIMIT 1) AS learned_terms,
-           ARRAY(SELECT detail::jsonb FROM saga_log WHERE saga_id = sagas.id AND entry = $5) AS former_data
+    SELECT *, (SELECT coalesce(json_agg(ARRAY[entry, step, detail] ORDER BY seq), '[]') FROM saga_log
+                WHERE saga_id = sagas.id AND entry = ANY ($2)) AS lines
       FROM sagas
      WHERE status IN ('RUNNING', 'COMPENSATING') AND subject_id >= $1 ORDER BY subject_id LIMIT 500";
+const ENTRIES: [&str; 6] = [
+    STEP_LEFT_OUT,
+    SAGA_TERMS,
+    FORMER_DATA,
+    STEP_ARGUMENTS,
+    STEP_RESULT,
+    STEP_DECISION,
+];
+
+/// The entry, the step and the detail of a timeline's lines.
+struct Lines(Vec<(String, String, String)>);
+
+impl Lines {
+    /// Returns the details of one entry, at one step or at all.
+    fn details<T: DeserializeOwned>(&self, entry: &str, step: Option<&str>) -> Vec<T> {
+        let lines = self
+            .0
+            .iter()
+            .filter(|line| line.0 == entry && step.is_none_or(|step| line.1 == step));
+        lines
+            .filter_map(|line| serde_json::from_str(&line.2).ok())
+            .collect()
+    }
+
+    fn is_left_out(&self, step: &str) -> bool {
+        self.0
+            .iter()
+            .any(|line| line.0 == STEP_LEFT_OUT && line.1 == step)
+    }
+}
 
 /// Where the page of live sagas after this one's begins.
 pub(crate) fn next_subject(subject_id: Uuid) -> Option<Uuid> {
@@ -46,8 +82,7 @@ pub struct Deployment {
     pub gaps: Vec<Gap>,
 }
 
-/// Something that live sagas need and the program lacks, such as a handler, a version of their steps, or the limit that
-/// they have started with.
+/// Something that live sagas need and the program lacks, such as a handler or a version of their steps.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Gap {
@@ -57,8 +92,8 @@ pub struct Gap {
     pub sagas: u64,
     /// The id of one saga that has this gap, as an example.
     pub saga_id: Uuid,
-    /// Whether the sagas can continue, but with another limit, condition, handler or argument than they have started
-    /// with. Accept such a gap if the change is meant for them too.
+    /// Whether the sagas can continue, but with another time limit than they have started with, as without
+    /// [`Saga::KEEPS_TERMS`]. Accept such a gap if the change is meant for them too.
     pub is_change: bool,
 }
 
@@ -75,12 +110,44 @@ impl fmt::Display for Gap {
 /// The steps whose functions have panicked. They need what their sagas have yet to learn, and are not called again.
 type Panicked = HashSet<(&'static str, u32, &'static str)>;
 
+/// A gap of one saga.
+pub(crate) struct Found {
+    /// The same for all sagas with this gap.
+    what: String,
+    /// What differs from saga to saga, such as the value in a parser's message.
+    detail: Option<String>,
+    is_change: bool,
+}
+
+impl Found {
+    fn lack(what: impl Into<String>) -> Self {
+        Self {
+            what: what.into(),
+            detail: None,
+            is_change: false,
+        }
+    }
+
+    fn with(self, detail: &impl fmt::Display) -> Self {
+        Self {
+            detail: Some(detail.to_string()),
+            ..self
+        }
+    }
+}
+
+/// Who takes the decision for a step.
+pub(crate) enum Decider {
+    Saga,
+    Handler(&'static str),
+}
+
 /// A definition, without its types.
 pub(crate) trait Kind: Send + Sync {
     fn id(&self) -> DefinitionId;
     fn has_step(&self, name: &str) -> bool;
-    fn gaps(&self, saga: &PgRow, program: &Program, panicked: &mut Panicked)
-    -> Result<Vec<String>>;
+    fn decider_of(&self, step: &str) -> Option<Decider>;
+    fn gaps(&self, saga: &PgRow, program: &Program, panicked: &mut Panicked) -> Result<Vec<Found>>;
 }
 
 pub(crate) struct Program {
@@ -104,6 +171,12 @@ impl Program {
         kind.is_some_and(|(kind, _)| !kind.has_step(step))
     }
 
+    pub(crate) fn decider_of(&self, saga: &SagaView, step: &str) -> Option<Decider> {
+        self.kind(&saga.kind, saga.definition_version)?
+            .0
+            .decider_of(step)
+    }
+
     fn kind(&self, name: &str, version: i32) -> Option<(&dyn Kind, DefinitionId)> {
         let mut kinds = self.kinds.iter().map(|kind| (&**kind, kind.id()));
         kinds.find(|(_, id)| id.kind == name && id.version == version.cast_unsigned())
@@ -120,28 +193,32 @@ impl Program {
         while let Some(first) = from.take() {
             for saga in sqlx::query(LIVE)
                 .bind(first)
-                .bind(STEP_LEFT_OUT)
-                .bind(SAGA_TERMS)
-                .bind(LEARNED_TERMS)
-                .bind(FORMER_DATA)
+                .bind(ENTRIES)
                 .fetch_all(&mut *conn)
                 .await?
             {
                 let (saga_id, found) = (saga.try_get("id")?, self.gaps(&saga, &mut panicked)?);
-                if found.iter().all(|text| terms::is_change(text))
+                if found.iter().all(|gap| gap.is_change)
                     && saga.try_get::<Option<&str>, _>("stuck_reason")? == Some(COMMAND_REJECTED)
                 {
                     rejected.push((saga_id, saga.try_get("command_id")?));
                 }
-                for text in found {
-                    // A parser's message has the value, which differs from saga to saga.
-                    let key = text.split([':']).take(2).collect();
-                    gaps.entry(key)
+                let (name, version): (&str, i32) =
+                    (saga.try_get("kind")?, saga.try_get("definition_version")?);
+                for Found {
+                    what,
+                    detail,
+                    is_change,
+                } in found
+                {
+                    let what = format!("{name} version {version}: {what}");
+                    let text = detail.map_or(what.clone(), |detail| format!("{what}: {detail}"));
+                    gaps.entry(what)
                         .or_insert(Gap {
-                            is_change: terms::is_change(&text),
                             text,
                             sagas: 0,
                             saga_id,
+                            is_change,
                         })
                         .sagas += 1;
                 }
@@ -187,51 +264,53 @@ impl Program {
         Ok(())
     }
 
-    fn gaps(&self, saga: &PgRow, panicked: &mut Panicked) -> Result<Vec<String>> {
-        let (name, version): (&str, i32) =
-            (saga.try_get("kind")?, saga.try_get("definition_version")?);
-        let gaps = match self.kind(name, version) {
-            None => vec!["it is not registered; keep its type beside the new version".to_owned()],
+    fn gaps(&self, saga: &PgRow, panicked: &mut Panicked) -> Result<Vec<Found>> {
+        let lack = match self.kind(saga.try_get("kind")?, saga.try_get("definition_version")?) {
+            None => "it is not registered; keep its type beside the new version",
             Some((_, id)) if id.hash != saga.try_get::<&str, _>("definition_hash")? => {
-                vec![
-                    "its steps have changed; restore them, and give the new ones a new version"
-                        .to_owned(),
-                ]
+                "its steps have changed; restore them, and give the new ones a new version"
             }
-            Some((kind, _)) => kind.gaps(saga, self, panicked)?,
+            Some((kind, _)) => return kind.gaps(saga, self, panicked),
         };
-        Ok(gaps
-            .iter()
-            .map(|it| format!("{name} version {version}: {it}"))
-            .collect())
+        Ok(vec![Found::lack(lack)])
     }
 
-    fn gap_of(&self, command: &Command, direction: Direction) -> Option<String> {
+    /// `whose` names the command, and `stored` is the argument that it has had.
+    fn gap_of(
+        &self,
+        whose: &str,
+        command: &Command,
+        direction: Direction,
+        stored: Option<Value>,
+    ) -> Option<Found> {
         let Command {
             participant, name, ..
         } = command;
         let Some(handlers) = self.handlers.get(participant) else {
-            return Some(format!(
-                "needs the participant {participant}, which is missing"
-            ));
+            return Some(Found::lack(format!(
+                "{whose} needs the participant {participant}, which is missing"
+            )));
         };
-        let Some(named) = handlers
-            .as_ref()?
-            .iter()
-            .find(|it| it.name == *name && it.direction == direction)
+        let mut handlers = handlers.as_ref()?.iter();
+        let Some(named) =
+            handlers.find(|named| named.name == *name && named.direction == direction)
         else {
-            return Some(format!(
-                "needs the handler {name} of {participant}, which is missing"
-            ));
+            return Some(Found::lack(format!(
+                "{whose} needs the handler {name} of {participant}, which is missing"
+            )));
         };
-        let why = named
-            .handler
-            .check(&command.payload.to_string())
-            .err()
-            .filter(|_| !command.needs_results())?;
-        Some(format!(
-            "sends an argument that the handler {name} of {participant} cannot read: {why}"
-        ))
+        let check = |argument: &Value| named.handler.check(&argument.to_string()).err();
+        let why = match stored {
+            _ if command.needs_results() => None,
+            Some(stored) => check(&stored).and(check(&upgraded(&stored, command.payload.clone()))),
+            None => check(&command.payload),
+        }?;
+        Some(
+            Found::lack(format!(
+                "{whose} sends an argument that the handler {name} of {participant} cannot read"
+            ))
+            .with(&why),
+        )
     }
 }
 
@@ -246,52 +325,53 @@ impl<S: Saga<Command = Command>> Kind for Definition<S> {
             .any(|it| it.name() == name && !it.is_local() && !it.is_delay())
     }
 
-    fn gaps(
-        &self,
-        saga: &PgRow,
-        program: &Program,
-        panicked: &mut Panicked,
-    ) -> Result<Vec<String>> {
+    fn decider_of(&self, name: &str) -> Option<Decider> {
+        let step = self.steps().iter().find(|step| step.name() == name)?;
+        step.participant()
+            .filter(|_| step.has_wait_limit())
+            .map(Decider::Handler)
+            .or(step.is_wait().then_some(Decider::Saga))
+    }
+
+    fn gaps(&self, saga: &PgRow, program: &Program, panicked: &mut Panicked) -> Result<Vec<Found>> {
         let (at_start, learned): (Value, Option<Value>) =
             (saga.try_get("data")?, saga.try_get("learned")?);
-        let current = learned.as_ref().unwrap_or(&at_start);
-        let former: Vec<Value> = saga.try_get("former_data")?;
+        let lines = Lines(saga.try_get::<Json<_>, _>("lines")?.0);
         let read = || {
-            let forms = former.iter().chain([&at_start]).chain(&learned);
-            let lost =
-                forms.map(|data| S::Data::deserialize(data).and_then(|_| lost_fields::<S>(data)));
-            serde_json::Result::Ok((
-                S::Data::deserialize(&at_start)?,
-                S::Data::deserialize(current)?,
-                lost.collect::<serde_json::Result<Vec<_>>>()?,
-            ))
+            let mut lost = BTreeSet::new();
+            for data in lines
+                .details(FORMER_DATA, None)
+                .iter()
+                .chain([&at_start])
+                .chain(&learned)
+            {
+                lost.extend(lost_fields::<S>(data)?);
+            }
+            let current = S::Data::deserialize(learned.as_ref().unwrap_or(&at_start))?;
+            serde_json::Result::Ok((S::Data::deserialize(&at_start)?, current, lost))
         };
-        let (at_start, current, lost) = match read() {
+        let (at_start, current, mut lost) = match read() {
             Ok(read) => read,
-            Err(why) => return Ok(vec![format!("its data cannot be read: {why}")]),
+            Err(why) => return Ok(vec![Found::lack("its data cannot be read").with(&why)]),
         };
-        let lost: HashSet<_> = lost.into_iter().flatten().collect();
+        lost.extend(lost_in_results(self, &lines, program));
         let advice = "read it with #[serde(alias)], or name it in DROPPED_FIELDS";
-        let mut gaps: Vec<_> = lost
-            .iter()
-            .map(|it| format!("its data loses the field {it}; {advice}"))
-            .collect();
+        let loss = |field| Found::lack(format!("its data loses the field {field}; {advice}"));
+        let mut gaps: Vec<_> = lost.iter().map(loss).collect();
 
-        let (name, left_out): (&str, Vec<String>) =
-            (saga.try_get("step")?, saga.try_get("left_out")?);
+        let name: &str = saga.try_get("step")?;
         let Some((at, outstanding)) = self
             .steps()
             .iter()
             .enumerate()
-            .find(|(_, it)| it.name() == name)
+            .find(|(_, step)| step.name() == name)
         else {
-            return Ok(vec![format!("it has no step {name}")]);
+            return Ok(vec![Found::lack(format!("it has no step {name}"))]);
         };
         let goes_forward = saga.try_get::<&str, _>("direction")? == Direction::Forward.as_str();
         for (index, step) in self.steps().iter().enumerate() {
-            let key = (S::NAME, S::VERSION, step.name());
-            let is_later = index > at;
-            if left_out.iter().any(|it| it == step.name())
+            let (key, is_later) = ((S::NAME, S::VERSION, step.name()), index > at);
+            if lines.is_left_out(step.name())
                 || (is_later && (!goes_forward || panicked.contains(&key) || cfg!(panic = "abort")))
             {
                 continue;
@@ -301,21 +381,103 @@ impl<S: Saga<Command = Command>> Kind for Definition<S> {
                 let forward = (runs && goes_forward && index >= at).then(|| step.command(&current));
                 let undo = (runs && outstanding.class() != Class::Retriable)
                     .then(|| step.undo_command(step.data_for_undo(&at_start, &current)));
-                [
-                    (forward.flatten(), Direction::Forward, "step"),
-                    (undo.flatten(), Direction::Backward, "undo of"),
-                ]
+                (forward.flatten(), undo.flatten())
             }));
             panicked.extend(commands.is_err().then_some(key));
-            for (command, direction, what) in commands.into_iter().flatten() {
-                let gap = command.and_then(|it| program.gap_of(&it, direction));
-                gaps.extend(gap.map(|it| format!("the {what} {} {it}", step.name())));
-            }
+            let ((forward, undo), name) = (commands.unwrap_or_default(), step.name());
+            gaps.extend(forward.and_then(|command| {
+                program.gap_of(
+                    &format!("the step {name}"),
+                    &command,
+                    Direction::Forward,
+                    None,
+                )
+            }));
+            gaps.extend(undo.and_then(|command| {
+                let stored = Arguments::of_lines(
+                    lines.details(STEP_ARGUMENTS, Some(name)),
+                    &command,
+                    tercet_saga::Direction::Backward,
+                );
+                program.gap_of(
+                    &format!("the undo of {name}"),
+                    &command,
+                    Direction::Backward,
+                    stored,
+                )
+            }));
         }
-        // A change to a handler that is missing, or to data that is lost, would only repeat that gap.
-        if gaps.is_empty() {
-            return terms::changes(self, saga, &at_start, &current);
+        if goes_forward {
+            let terms = lines
+                .details::<Terms>(SAGA_TERMS, None)
+                .into_iter()
+                .collect();
+            gaps.extend(changes(self.steps().get(at..).unwrap_or_default(), &terms));
         }
         Ok(gaps)
     }
+}
+
+/// Returns the fields of a saga's results and decisions that the program ignores. Another service may return more.
+fn lost_in_results<S: Saga>(
+    definition: &Definition<S>,
+    lines: &Lines,
+    program: &Program,
+) -> Vec<String> {
+    let is_own = |step: &&Step<S>| {
+        !matches!(
+            step.participant()
+                .and_then(|name| program.handlers.get(name)),
+            Some(None)
+        )
+    };
+    let lost = |step: &Step<S>| {
+        let decisions = lines.details::<Value>(STEP_DECISION, Some(step.name()));
+        let decided = decisions
+            .iter()
+            .filter_map(|decision| decision.pointer("/body/result"));
+        let results = lines.details::<Value>(STEP_RESULT, Some(step.name()));
+        results
+            .iter()
+            .chain(decided)
+            .flat_map(|result| step.lost_fields(result))
+            .collect::<Vec<_>>()
+    };
+    definition
+        .steps()
+        .iter()
+        .filter(is_own)
+        .flat_map(lost)
+        .collect()
+}
+
+/// Returns the limits of a saga and of its remaining steps that the program does not keep.
+fn changes<S: Saga>(remaining: &[Step<S>], kept: &Terms) -> Vec<Found> {
+    let mut limits = vec![("its deadline".to_owned(), kept.deadline(), S::DEADLINE)];
+    limits.retain(|(_, _, stated)| !S::KEEPS_TERMS || stated.is_none());
+    for step in remaining {
+        let sleeps = step.is_delay() || step.has_wait_limit();
+        if let Some(limit) = kept.limit(step.name())
+            && (!sleeps || (!S::KEEPS_TERMS && step.fixed_limit().is_some()))
+        {
+            limits.push((
+                format!("{}'s limit", step.name()),
+                Some(limit),
+                step.fixed_limit(),
+            ));
+        }
+    }
+    let text = |limit: Option<Duration>| {
+        limit.map_or("not stated".to_owned(), |limit| format!("{limit:?}"))
+    };
+    let change = |(whose, was, is)| Found {
+        what: format!("{whose} changes"),
+        detail: Some(format!("it was {}, and is {}", text(was), text(is))),
+        is_change: true,
+    };
+    limits
+        .into_iter()
+        .filter(|(_, was, is)| was != is)
+        .map(change)
+        .collect()
 }

@@ -29,8 +29,8 @@ pub enum ErrorKind {
     TooEarly,
     /// The engine is overloaded, and admits no more sagas for now (HTTP 503).
     Overloaded,
-    /// The database or the service is unavailable, the transaction had [a conflict](Error::is_conflict), or only a
-    /// replica with another release can run the saga (HTTP 503).
+    /// The database or the service is unavailable, the transaction had [a conflict](Error::is_conflict), only a
+    /// replica with another release can run the saga, or a restored saga cannot be undone yet (HTTP 503).
     Unavailable,
     /// The error fits none of the other kinds (HTTP 500).
     Other,
@@ -56,6 +56,13 @@ impl ErrorKind {
 
     pub(crate) fn no_saga(id: Uuid) -> Error {
         Self::NotFound.error(format!("there is no saga with the id or the subject {id}"))
+    }
+
+    pub(crate) fn behind(saga_id: Uuid) -> Error {
+        Self::Unavailable.error(format!(
+            "the saga {saga_id} may have gone on before its database was restored, so it undoes nothing until it has \
+             caught up or an operator has looked; try again later"
+        ))
     }
 
     fn of(cause: &(dyn std::error::Error + 'static)) -> Option<Self> {

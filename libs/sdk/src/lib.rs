@@ -3,6 +3,7 @@
 
 mod abandoned;
 mod action;
+mod arguments;
 mod command;
 mod config;
 mod database;
@@ -14,6 +15,7 @@ mod local;
 mod orchestrator;
 mod participant;
 mod report;
+mod restore;
 mod retention;
 mod running;
 mod saga;
@@ -22,7 +24,6 @@ mod service;
 mod start;
 mod startup;
 mod stop;
-mod terms;
 #[cfg(feature = "testing")]
 pub mod testing;
 mod topic;
@@ -43,11 +44,11 @@ pub use report::Report;
 pub use running::Running;
 pub use service::Service;
 pub use start::Started;
-pub use wait::{Wait, Waiting};
+pub use wait::Wait;
 
 pub use serde_json::{self, Value, json};
 pub use sqlx;
-pub use tercet_saga::{Failure, Otherwise, Saga, Status, Step, Timing};
+pub use tercet_saga::{Failure, Otherwise, Saga, Status, Step, StepRef, Timing};
 pub use tercet_saga_postgres::admin::{LogLine, SagaView, Selection};
 pub use tercet_statements::solo::Isolation;
 pub use tokio;

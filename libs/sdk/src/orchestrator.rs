@@ -9,7 +9,7 @@ use tercet_inbox::{Envelope, HandleError, Handled};
 use tercet_outbox::{NewEvent, Wake};
 use tercet_participant::{self as guard, CommandKey};
 use tercet_protocol::v1 as pb;
-use tercet_saga::{Class, Definition, Direction, Saga, Step};
+use tercet_saga::{Class, Direction, Saga, Step};
 use tercet_saga_postgres::{
     Abandoned, Ack, BoxError, Engine, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants,
     ReadError, SagaRef, SendError, Stuck, admin,
@@ -26,13 +26,13 @@ use uuid::Uuid;
 
 use crate::{
     abandoned,
+    arguments::{self, Arguments},
     command::{Command, IS_RESULT_UNKNOWN, Reply, Results, outcome_event},
     local::Local,
     participant::{
         Call, State, contained,
         request::{Follows, Request},
     },
-    terms::Terms,
     transport::{Heard, Transport},
 };
 
@@ -43,15 +43,17 @@ pub(crate) fn may_begin_locally<S: Saga>(steps: impl Iterator<Item = Step<S>>) -
 }
 
 /// The same after a reply. A wait may have its decision already, and then ends in that reply's commit.
-fn may_continue_locally<S: Saga>(steps: impl Iterator<Item = Step<S>>) -> bool {
+fn may_continue_locally<'a, S: Saga>(steps: impl Iterator<Item = &'a Step<S>>) -> bool {
     let is_local = |step: &Step<S>| step.is_local() || step.is_wait();
     let mut reached = steps.skip_while(|step| step.is_conditional() && !is_local(step));
-    reached.next().is_some_and(|step| is_local(&step))
+    reached.next().is_some_and(is_local)
 }
 
-fn request<S: Saga>(sent: &Outgoing<Command>, payload: &Value) -> Request {
-    let steps = S::steps_of(S::NAME, S::VERSION).into_iter();
-    let later = steps.skip_while(|step| step.name() != sent.step).skip(1);
+fn request<S: Saga>(steps: &[Step<S>], sent: &Outgoing<Command>, payload: &Value) -> Request {
+    let later = steps
+        .iter()
+        .skip_while(|step| step.name() != sent.step)
+        .skip(1);
     let (direction, follows) = match sent.direction {
         Direction::Backward => (guard::Direction::Backward, Follows::PerhapsLocalStep),
         Direction::Forward if may_continue_locally(later) => {
@@ -91,17 +93,71 @@ pub(crate) struct Orchestrator {
 }
 
 impl Orchestrator {
-    /// The command's payload, with the results that it asks for.
-    async fn payload(&self, sent: &Outgoing<Command>) -> Result<Value, SendError> {
+    /// Makes the command's argument with this release's code.
+    async fn make_argument(&self, sent: &Outgoing<Command>) -> Result<Value, SendError> {
         let mut results = BTreeMap::new();
         if sent.command.needs_results() {
             let read =
                 async { admin::results(&mut *self.pool.acquire().await?, sent.saga_id).await };
-            let unread = |error| SendError::CannotConnect(format!("cannot read results: {error}"));
-            results = read.await.map_err(unread)?;
+            results = read.await.map_err(unavailable)?;
         }
         (sent.command.payload_with(&Results(results))).map_err(SendError::Rejected)
     }
+
+    /// Sends the command with [the argument that it has had](arguments), if it has had one.
+    async fn execute<S: Saga>(&self, sent: &Outgoing<Command>) -> Result<Heard, SendError> {
+        let steps = S::steps_of(S::NAME, S::VERSION);
+        let execute = async |argument: &Value| {
+            self.transport
+                .execute(sent, request(&steps, sent, argument))
+                .await
+        };
+        let has_undo = steps
+            .iter()
+            .any(|step| step.name() == sent.step && step.has_undo());
+        let mut stored = None;
+        if has_undo && (sent.is_repeat || sent.direction == Direction::Backward) {
+            stored = arguments::read(&self.pool, sent)
+                .await
+                .map_err(unavailable)?;
+        }
+        let Some(stored) = stored else {
+            let argument = self.make_argument(sent).await?;
+            if has_undo && sent.direction == Direction::Forward && sent.command.needs_results() {
+                arguments::store(&self.pool, sent, &argument)
+                    .await
+                    .map_err(unavailable)?;
+            }
+            return execute(&argument).await;
+        };
+        let heard = execute(&stored).await;
+        let Err(SendError::Rejected(_)) = heard else {
+            return heard;
+        };
+        // This release's handler may need a further field, or the release may correct the step's argument.
+        let fresh = self.make_argument(sent).await?;
+        let upgraded = arguments::upgraded(&stored, fresh.clone());
+        let heard = if upgraded == stored {
+            heard
+        } else {
+            execute(&upgraded).await
+        };
+        match (&heard, sent.direction) {
+            (Err(SendError::Rejected(_)), Direction::Forward) if fresh != upgraded => {
+                arguments::forget(&self.pool, sent)
+                    .await
+                    .map_err(unavailable)?;
+                execute(&fresh).await
+            }
+            _ => heard,
+        }
+    }
+}
+
+/// The saga sends again soon, and counts no error.
+#[expect(clippy::needless_pass_by_value, reason = "for map_err")]
+fn unavailable(error: sqlx::Error) -> SendError {
+    SendError::CannotConnect(format!("cannot use the saga's timeline: {error}"))
 }
 
 /// A reply that came with the response, in place of an event.
@@ -133,8 +189,7 @@ fn unknown_result<S: Saga>(
 
 impl<S: Saga<Command = Command, Local = Local, Reply = Reply>> Participants<S> for Orchestrator {
     async fn send(&self, sent: Outgoing<Command>) -> Result<Ack, SendError> {
-        let request = request::<S>(&sent, &self.payload(&sent).await?);
-        Ok(match self.transport.execute(&sent, request).await? {
+        Ok(match self.execute::<S>(&sent).await? {
             Heard::ResultUnknown { reason, message } => {
                 unknown_result::<S>(&sent, &reason, &message)?
             }
@@ -158,14 +213,15 @@ impl<S: Saga<Command = Command, Local = Local, Reply = Reply>> Participants<S> f
     }
 
     fn result_of(&self, reply: &Reply) -> Option<Value> {
-        match reply {
-            Reply::Done(result) if !result.is_null() => Some(result.clone()),
-            Reply::Done(_) | Reply::Refused(_) | Reply::Waiting(_) => None,
-        }
+        tercet_saga::Reply::result(reply)
     }
 
-    fn terms_of(&self, definition: &Definition<S>, data: &S::Data) -> Option<Value> {
-        serde_json::to_value(Terms::of(definition, data)?).ok()
+    fn arguments_of(&self, step: &Command, undo: &Command) -> Option<Value> {
+        Some(json!(Arguments::of(step, undo)))
+    }
+
+    fn is_separate(&self, participant: &str) -> bool {
+        self.transport.is_separate(participant)
     }
 
     fn participant_of(&self, command: &Command) -> Option<&'static str> {

@@ -6,7 +6,7 @@ use futures::TryFutureExt as _;
 use serde::Serialize;
 use sqlx::{PgPool, Postgres, Transaction};
 use tercet_error_chain::chain;
-use tercet_saga::{Failure, Judgement, Saga};
+use tercet_saga::{Failure, Judgement, Saga, StepRef};
 use tercet_saga_postgres::{
     Engine,
     admin::{self, LogLine, SagaView, Selection, Sort},
@@ -21,9 +21,8 @@ use tokio::time::{sleep, timeout};
 use uuid::Uuid;
 
 use crate::{
-    action::{Action, Outcome},
-    command::Reply,
-    deployment::Program,
+    action::Outcome,
+    deployment::{Decider, Program},
     error::{ErrorKind, Result},
     participant::{
         Decided, Decision, Host,
@@ -171,6 +170,9 @@ impl Running {
 
     /// Cancels the [`saga`](Self::saga) with this id, so that it compensates. Returns false if the saga has reached its
     /// pivot, compensates already, or is finished.
+    ///
+    /// # Errors
+    /// Fails with [`ErrorKind::Unavailable`] while the saga may be behind after a restore.
     pub async fn cancel(&self, id: Uuid, why: Failure) -> Result<bool> {
         let found = admin::find(&mut *acquire(&self.host.pool).await?, id).await?;
         let is_finished = found.as_ref().is_some_and(|saga| !saga.status().is_live());
@@ -251,7 +253,7 @@ impl Running {
     /// The first decision counts, and one that comes before its step is kept for it. A refusal makes the saga
     /// compensate, so it is possible only before the pivot.
     ///
-    /// `step` may also be an [`Action`] whose handler replies [that it waits](Outcome::Waiting). Then call this at the
+    /// `step` may also be an [`Action`](crate::Action) whose handler replies [that it waits](Outcome::Waiting). Then call this at the
     /// service that has the handler. A refusal before the pivot runs that step's undo.
     ///
     /// # Errors
@@ -261,61 +263,67 @@ impl Running {
     /// For a handler that waits, two kinds of service keep no early decision: one whose database lacks the saga, and
     /// one that has a broker, sagas and handlers of its own. They return [`ErrorKind::TooEarly`] until the step waits,
     /// or `NotFound` if a saga of the subject has left that step.
-    pub async fn decide_step<A, R: Serialize>(
+    pub async fn decide_step<R: Serialize>(
         &self,
         subject_id: Uuid,
-        step: Action<A, R>,
+        step: impl Into<StepRef<R>>,
         outcome: Outcome<R>,
     ) -> Result<Decided> {
-        self.decide_for(Whose::Subject(subject_id), step, outcome)
+        self.decide_for(Whose::Subject(subject_id), step.into(), outcome)
             .await
     }
 
     /// Decides a step as [`decide_step`](Self::decide_step) does, but takes the saga's id. So the decision never
     /// reaches another saga of the subject, and a participant whose database lacks the sagas also keeps an early one.
-    pub async fn decide_saga_step<A, R: Serialize>(
+    pub async fn decide_saga_step<R: Serialize>(
         &self,
         saga_id: Uuid,
-        step: Action<A, R>,
+        step: impl Into<StepRef<R>>,
         outcome: Outcome<R>,
     ) -> Result<Decided> {
-        self.decide_for(Whose::Saga(saga_id), step, outcome).await
+        self.decide_for(Whose::Saga(saga_id), step.into(), outcome)
+            .await
     }
 
-    async fn decide_for<A, R: Serialize>(
+    /// The saga's own version says whether the step is a wait or has a handler, because a release may have changed that.
+    async fn decide_for<R: Serialize>(
         &self,
         whose: Whose,
-        step: Action<A, R>,
+        step: StepRef<R>,
         outcome: Outcome<R>,
     ) -> Result<Decided> {
-        if step.is_wait() {
-            return self
-                .decide_wait(whose, step.step, outcome.into_reply()?)
-                .await;
+        let (step, declared, reply) = (step.name, step.participant, outcome.into_reply()?);
+        if declared.is_none() && self.program.kinds.is_empty() {
+            let why = format!("this service runs no saga; decide {step} at the service that does");
+            return Err(ErrorKind::Invalid.error(why));
         }
-        let (program, name) = (Arc::clone(&self.program), step.participant);
-        let (host, step, reply) = (self.host.clone(), step.step, outcome.into_reply()?);
+        let (program, host) = (Arc::clone(&self.program), self.host.clone());
+        let (of_waits, engine) = (self.cancels.clone(), self.engine.clone());
         let decide = Box::pin(async move {
-            match early::find_saga(&host, &program, whose, name, step).await? {
+            let mut saga = None;
+            if !program.kinds.is_empty() {
+                saga = wait::find_saga(&host, whose).await?;
+            }
+            let own = saga
+                .as_ref()
+                .and_then(|saga| program.decider_of(saga, step));
+            let participant = match (own, declared) {
+                (Some(Decider::Saga), _) => None,
+                (Some(Decider::Handler(participant)), None) => Some(participant),
+                _ => declared,
+            };
+            let Some(participant) = participant else {
+                let (Whose::Subject(id) | Whose::Saga(id)) = whose;
+                let saga_id = saga.ok_or_else(|| ErrorKind::no_saga(id))?.saga_id;
+                let decide = Box::pin(wait::decide(&of_waits, &engine, saga_id, step, reply));
+                return host.reported("decision", decide).await;
+            };
+            match early::find_saga(&host, &program, whose, participant, step).await? {
                 Some(saga_id) => early::decide(&host, saga_id, step, reply).await,
                 None => Ok(Decided::TooLate),
             }
         });
         owned(decide).await?
-    }
-
-    async fn decide_wait(&self, whose: Whose, step: &'static str, reply: Reply) -> Result<Decided> {
-        if self.program.kinds.is_empty() {
-            let why = format!("this service runs no saga; decide {step} at the service that does");
-            return Err(ErrorKind::Invalid.error(why));
-        }
-        let (host, engine) = (self.cancels.clone(), self.engine.clone());
-        let decide = async move {
-            let saga_id = wait::find_saga(&host, whose).await?;
-            wait::decide(&host, &engine, saga_id, step, reply).await
-        };
-        let decide = Box::pin(async { owned(decide).await? });
-        self.host.reported("decision", decide).await
     }
 
     /// Begins to decide a command whose handler has replied that it waits. `id` is that handler's
@@ -363,5 +371,8 @@ pub(crate) async fn cancel(
         .commit("orchestrator.cancel", &work, |it| is_conflict(it))
         .await?;
     engine.follow_up(follow_up);
-    Ok(judgement == Judgement::Applied)
+    match judgement {
+        Judgement::TooEarly => Err(ErrorKind::behind(saga_id)),
+        _ => Ok(judgement == Judgement::Applied),
+    }
 }

@@ -3,7 +3,7 @@
 /// Gives a [`Saga`](crate::Saga) its name and the type of its data. Write it first in the `impl`.
 ///
 /// The name is kebab-case, and is stored with each saga. So is the data, which may have 4,096 bytes as JSON. The macro
-/// also sets the SDK's types for commands and replies, and turns [`KEEPS_FIELDS`](crate::Saga::KEEPS_FIELDS) on.
+/// also sets the SDK's types for commands and replies.
 ///
 /// ```
 /// use tercet_sdk::{Action, Saga, Step, saga};
@@ -24,7 +24,6 @@
 macro_rules! saga {
     (name = $name:expr, data = $data:ty $(,)?) => {
         const NAME: &'static str = $name;
-        const KEEPS_FIELDS: bool = true;
         type Data = $data;
         type Command = $crate::untyped::Command;
         type Local = $crate::Local;

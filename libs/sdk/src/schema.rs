@@ -125,8 +125,38 @@ CREATE TABLE tercet_paces (
     next_repeat timestamptz NOT NULL     -- also holds back the calls that were put off
 );";
 
+const LINEAGE: &str = "-- Oldest program: schema 15
+-- Shows whether this is still the database that the service has last seen. It is empty until the first start.
+CREATE TABLE tercet_lineage (
+    is_only     boolean     PRIMARY KEY DEFAULT true CHECK (is_only),
+    written_by  text,                 -- the row's own xmin, which a dump does not keep
+    location    text        NOT NULL, -- the ids of this table and its database
+    beat_at     timestamptz NOT NULL, -- rises each second while a replica runs
+    restored_at timestamptz           -- when the latest restore was noticed
+);
+-- PostgreSQL empties it after a crash, on a standby, and in a base backup or the snapshot of a disk.
+CREATE UNLOGGED TABLE tercet_unbroken (is_only boolean PRIMARY KEY DEFAULT true CHECK (is_only));
+CREATE VIEW tercet_lineage_state AS
+SELECT (xmin::text = written_by AND location = concat(tableoid, '/', database)) IS TRUE AS is_original,
+       EXISTS (TABLE tercet_unbroken) AS is_unbroken, beat_at, restored_at
+  FROM tercet_lineage, (SELECT oid AS database FROM pg_database WHERE datname = current_database()) AS own;
+CREATE FUNCTION tercet_restored_at() RETURNS timestamptz STABLE LANGUAGE plpgsql AS $$ BEGIN
+    IF EXISTS (SELECT FROM tercet_lineage_state WHERE NOT (is_original AND is_unbroken)) THEN
+        RAISE cannot_connect_now USING MESSAGE = 'the service has yet to check whether this database was restored';
+    END IF;
+    RETURN (SELECT restored_at FROM tercet_lineage);
+END $$;
+-- For an operator who knows that no saga has gone on in the lost time. Returns how many it has released.
+CREATE FUNCTION tercet_release_restored() RETURNS bigint LANGUAGE sql SET search_path FROM CURRENT AS $$
+    WITH behind AS (SELECT id FROM sagas WHERE status = 'RUNNING' AND started_at <= tercet_restored_at() ORDER BY id FOR UPDATE),
+    released AS (UPDATE sagas SET stuck_reason = nullif(stuck_reason, 'MAY_BE_BEHIND'), epoch = epoch + 1, version = version + 1,
+                        next_action_at = now() FROM behind WHERE sagas.id = behind.id RETURNING sagas.*),
+    lines AS (INSERT INTO saga_log (saga_id, entry, step, direction, detail) SELECT id, 'RESUMED', step, direction, 'CAUGHT_UP' FROM released)
+    SELECT count(*) FROM released
+$$;";
+
 /// Append only: the position is the version.
-pub(crate) const LIBRARIES: [&str; 17] = [
+pub(crate) const LIBRARIES: [&str; 18] = [
     tercet_outbox::SCHEMA,
     tercet_outbox::debezium::SCHEMA,
     tercet_inbox::INBOX_SCHEMA,
@@ -144,6 +174,7 @@ pub(crate) const LIBRARIES: [&str; 17] = [
     ABANDONED,
     OLDEST_PROGRAM,
     QUEUED_CALLS,
+    LINEAGE,
 ];
 pub(crate) const FIRST_OWN_VERSION: i64 = 1001;
 

@@ -41,7 +41,7 @@ use crate::{
     installation,
     orchestrator::{Orchestrator, Outcomes},
     participant::{Commands, Host, Server, Systems},
-    retention,
+    restore, retention,
     running::Running,
     service::Service,
     topic,
@@ -95,6 +95,8 @@ async fn start(mut service: Service) -> Result<Running> {
         .collect();
     let database = database::open(&mut startup, &config, &instance, &migrations).await?;
     let (pool, solo, db) = (database.pool, database.solo, database.application);
+    restore::watch(&mut startup, &pool).boxed().await?;
+    routes.pool.get_or_init(|| pool.clone());
 
     let consumes = !service.sagas.is_empty() && !is_whole && config.has_broker();
     let membership = installation::enter(&mut startup, &config, &pool, &instance, consumes);
@@ -113,6 +115,7 @@ async fn start(mut service: Service) -> Result<Running> {
     let (kinds, sagas): (Vec<_>, Vec<_>) = mem::take(&mut service.sagas).into_iter().unzip();
     let mut engine = Engine::builder(pool.clone(), &*instance)
         .batch_connections(OUTCOME_CONNECTIONS)
+        .restore_check(restore::RESTORED_AT)
         .solo(solo.other_kind());
     for register in sagas {
         engine = register(engine, orchestrator.clone())?;
@@ -305,6 +308,7 @@ impl Service {
         Ok(Routes {
             remote,
             local: OnceLock::new(),
+            pool: OnceLock::new(),
         })
     }
 

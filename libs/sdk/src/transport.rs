@@ -7,6 +7,8 @@ use std::{
 };
 
 use futures::future::BoxFuture;
+use prost::Name as _;
+use sqlx::PgPool;
 use tercet_grpc_status::decode;
 use tercet_participant::{self as guard, Direction};
 use tercet_protocol::v1::{self as pb, participant_service_client::ParticipantServiceClient};
@@ -15,7 +17,7 @@ use tercet_saga_postgres::{
     protocol::client::{self, DEADLINE, LIMIT, in_trace},
 };
 use tercet_service_kit::{client::Peer, server::MESSAGE_BYTES_MAX};
-use tonic::Status;
+use tonic::{Status, metadata::MetadataValue};
 use tracing::{Instrument as _, Span};
 
 use crate::{
@@ -23,10 +25,11 @@ use crate::{
     participant::{
         Commands,
         request::{
-            BEGIN_WITHIN, Failed, HANDLER_FAILED, NoAck, QUEUED, Queued, REFUSAL, RESULT_UNKNOWN,
-            Request, Response,
+            BEGIN_WITHIN, Failed, HANDLER_FAILED, IS_COMPLETE, NoAck, QUEUED, Queued, REFUSAL,
+            RESULT_UNKNOWN, Request, Response,
         },
     },
+    restore,
 };
 
 pub(crate) const EXECUTE: &str = "tercet.saga.v1.ParticipantService/Execute";
@@ -52,6 +55,11 @@ pub(crate) trait Transport: Send + Sync {
         sent: &'a Outgoing<Command>,
         request: Request,
     ) -> BoxFuture<'a, Result<Heard, SendError>>;
+
+    /// Returns whether this participant is another service.
+    fn is_separate(&self, _participant: &str) -> bool {
+        false
+    }
 }
 
 /// The participants in this process, by their names.
@@ -62,9 +70,15 @@ pub(crate) struct Routes {
     pub(crate) remote: HashMap<&'static str, Peer>,
     /// They need the engine, which has these routes. So they are set later, and the engine's task owns them.
     pub(crate) local: OnceLock<Weak<Local>>,
+    /// The sagas' database, which is opened after the URLs are checked.
+    pub(crate) pool: OnceLock<PgPool>,
 }
 
 impl Transport for Routes {
+    fn is_separate(&self, participant: &str) -> bool {
+        self.remote.contains_key(participant)
+    }
+
     fn execute<'a>(
         &'a self,
         sent: &'a Outgoing<Command>,
@@ -81,7 +95,7 @@ impl Transport for Routes {
         );
         let span = in_trace(span, sent.traceparent.as_deref());
         if let Some(peer) = peer {
-            return Box::pin(call_remote(peer, span, sent, request));
+            return Box::pin(call_remote(peer, self.pool.get(), span, sent, request));
         }
         Box::pin(async move {
             let local = self.local.get().and_then(Weak::upgrade);
@@ -152,6 +166,7 @@ pub(crate) async fn call_local(
 
 async fn call_remote(
     peer: &Peer,
+    pool: Option<&PgPool>,
     span: Span,
     sent: &Outgoing<Command>,
     request: Request,
@@ -172,21 +187,31 @@ async fn call_remote(
             let within = u64::try_from(within).unwrap_or(u64::MAX);
             call.metadata_mut().insert(BEGIN_WITHIN, within.into());
         }
+        if sent.is_behind {
+            call.metadata_mut()
+                .insert(IS_COMPLETE, MetadataValue::from_static("?"));
+        }
         client.execute(call).await
     };
     let response = match peer.call_idempotent(span, EXECUTE, LIMIT, execute).await {
         Ok(response) => response,
         Err(status) => return from_status(&status),
     };
-    if let Some(value) = response.metadata().get(QUEUED) {
-        return Ok(Heard::Queued(Queued::from_metadata(value.as_bytes())));
+    let (metadata, response, _) = response.into_parts();
+    let ack = client::ack(response.ack)?;
+    // Only a success lets a saga go beyond its command.
+    let has_succeeded =
+        matches!(&ack, Ack::Decided(outcome) if outcome.event_type == pb::StepDone::full_name());
+    if let Some(pool) = pool.filter(|_| metadata.contains_key(IS_COMPLETE) && !has_succeeded) {
+        let lifted = restore::catch_up(pool, sent.saga_id, &sent.command_id).await;
+        lifted.map_err(|error| SendError::CannotConnect(error.to_string()))?;
     }
-    let response = response.into_inner();
-    Ok(match client::ack(response.ack)? {
-        Ack::InProgress if !response.waiting_reason.is_empty() => {
+    Ok(match (ack, metadata.get(QUEUED)) {
+        (_, Some(value)) => Heard::Queued(Queued::from_metadata(value.as_bytes())),
+        (Ack::InProgress, _) if !response.waiting_reason.is_empty() => {
             Heard::Waiting(response.waiting_reason)
         }
-        ack => Heard::Ack(ack),
+        (ack, _) => Heard::Ack(ack),
     })
 }
 

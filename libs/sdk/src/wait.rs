@@ -1,64 +1,94 @@
 //! A step that waits for a decision. It has no handler: the saga's own row sleeps, and the decision wakes it.
 
-use std::time::{Duration, SystemTime};
+use std::{
+    fmt,
+    marker::PhantomData,
+    time::{Duration, SystemTime},
+};
 
+use serde::de::DeserializeOwned;
 use sqlx::{Postgres, Transaction};
-use tercet_saga::{Judgement, Otherwise, Saga, Step};
-use tercet_saga_postgres::{Engine, admin};
+use tercet_saga::{Judgement, Otherwise, Saga, Step, StepRef};
+use tercet_saga_postgres::{
+    Engine,
+    admin::{self, SagaView},
+};
 use tercet_statements::{acquire, solo::is_conflict};
 use uuid::Uuid;
 
 use crate::{
-    action::Action,
     command::Reply,
     error::{ErrorKind, Result},
     participant::{Decided, Host, early::Whose},
 };
 
-/// Stands for a wait's participant. No service can have this name.
-const NO_PARTICIPANT: &str = "";
-
 /// Declares a step that waits for a decision of the type `R`, such as an approval or a webhook.
 ///
-/// Make the step with `within` or `until`, and decide it with [`Running::decide_step`](crate::Running::decide_step).
-/// For later steps, [`Results::get`](crate::Results::get) has the decision, or `None` if the limit came first.
-pub type Wait<R = ()> = Action<Waiting, R>;
+/// Make the step with `within`, `within_time_of` or `until`, and decide it with
+/// [`Running::decide_step`](crate::Running::decide_step). For later steps, [`Results::get`](crate::Results::get) has the
+/// decision, or `None` if the limit came first.
+pub struct Wait<R = ()>(&'static str, PhantomData<fn() -> R>);
 
-/// Marks an [`Action`] as a [`Wait`], which has no argument and no handler.
-#[derive(Debug)]
-#[non_exhaustive]
-pub enum Waiting {}
-
-impl<R> Action<Waiting, R> {
+impl<R> Wait<R> {
     /// Declares a wait. Its name is kebab-case, and is the name of its step.
     pub const fn named(name: &'static str) -> Self {
-        Self::new(NO_PARTICIPANT, name)
+        Self(name, PhantomData)
     }
+}
 
+impl<R: DeserializeOwned> Wait<R> {
     /// Makes a step that waits for its decision for at most `limit`, from when the saga reaches it.
     pub fn within<S: Saga>(self, limit: Duration, otherwise: Otherwise) -> Step<S> {
-        Step::wait(self.step, limit, otherwise)
+        Step::wait(self.0, limit, otherwise).declared_as::<R>(&self.into())
+    }
+
+    /// Makes a step as [`within`](Self::within) does, with a limit that each saga has in its data.
+    pub fn within_time_of<S: Saga>(
+        self,
+        limit: fn(&S::Data) -> Duration,
+        otherwise: Otherwise,
+    ) -> Step<S> {
+        Step::wait_for(self.0, limit, otherwise).declared_as::<R>(&self.into())
     }
 
     /// Makes a step that waits for its decision until a time in the saga's data.
     pub fn until<S: Saga>(self, time: fn(&S::Data) -> SystemTime, otherwise: Otherwise) -> Step<S> {
-        Step::wait_until(self.step, time, otherwise)
+        Step::wait_until(self.0, time, otherwise).declared_as::<R>(&self.into())
+    }
+
+    /// Returns the decision in `reply`, as [`Action::result_in`](crate::Action::result_in) does for a handler.
+    pub fn result_in(self, step: &str, reply: &Reply) -> Option<R> {
+        reply.result_if(step == self.0)
     }
 }
 
-impl<A, R> Action<A, R> {
-    pub(crate) fn is_wait(self) -> bool {
-        self.participant == NO_PARTICIPANT
+impl<R> From<Wait<R>> for StepRef<R> {
+    fn from(wait: Wait<R>) -> Self {
+        Self::new(wait.0, None)
     }
 }
 
-/// Returns the saga that a decision is for.
-pub(crate) async fn find_saga(host: &Host, whose: Whose) -> Result<Uuid> {
+// Derived implementations would demand the same of `R`.
+impl<R> Copy for Wait<R> {}
+
+impl<R> Clone for Wait<R> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<R> fmt::Debug for Wait<R> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.0)
+    }
+}
+
+/// Returns the saga that a decision is for, if this database has it.
+pub(crate) async fn find_saga(host: &Host, whose: Whose) -> Result<Option<SagaView>> {
     let (Whose::Subject(id) | Whose::Saga(id)) = whose;
     let saga = admin::find(&mut *acquire(&host.pool).await?, id).await?;
-    let saga = saga.ok_or_else(|| ErrorKind::no_saga(id))?;
-    whose.require_id_of(&saga)?;
-    Ok(saga.saga_id)
+    saga.iter().try_for_each(|saga| whose.require_id_of(saga))?;
+    Ok(saga)
 }
 
 pub(crate) async fn decide(
@@ -88,6 +118,7 @@ pub(crate) async fn decide(
     Ok(match judgement {
         Judgement::Applied => Decided::Applied,
         Judgement::Early => Decided::Kept,
+        Judgement::TooEarly => return Err(ErrorKind::behind(saga_id)),
         _ => Decided::TooLate,
     })
 }

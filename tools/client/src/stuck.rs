@@ -3,7 +3,9 @@
 use std::fmt::Display;
 
 use tercet_order_model::saga::StepInfo;
-use tercet_saga::{CALL_QUEUED, COMMAND_REJECTED, DECISION, DELAY, NO_ACK, RESTORED, TIME_IS_UP};
+use tercet_saga::{
+    CALL_QUEUED, COMMAND_REJECTED, DECISION, DELAY, MAY_BE_BEHIND, NO_ACK, RESTORED, TIME_IS_UP,
+};
 
 use crate::view::WholeSagaView;
 
@@ -13,8 +15,8 @@ const CORRUPT_ROW: &str = "CORRUPT_ROW";
 const LOST_FIELD: &str = "this program would lose";
 /// In the cause of a saga that is flagged because of its `Saga::DEADLINE`.
 const DEADLINE_PASSED: &str = "the saga's deadline";
-/// In the cause of a restored saga whose wait has reached its limit.
-const LOST_DECISION: &str = "a restore may have";
+/// In the cause of a saga whose call another system keeps putting off.
+const PUT_OFF: &str = "not now";
 const RETRIED: &str =
     "it is still retried: an outcome of the outstanding command ends it at any time";
 
@@ -109,7 +111,7 @@ impl<'a> Stuck<'a> {
 
     pub(crate) fn remedy(&self) -> Remedy {
         let next = match self.reason {
-            RESTORED | UNKNOWN_DEFINITION | CORRUPT_ROW => None,
+            RESTORED | MAY_BE_BEHIND | UNKNOWN_DEFINITION | CORRUPT_ROW => None,
             NO_ACK | TIME_IS_UP | COMMAND_REJECTED => Some(RETRIED),
             // A participant of the SDK answers every resend with the refusal that it has stored.
             _ if self.is_captured.is_none() && !self.is_backward => None,
@@ -150,9 +152,13 @@ impl<'a> Stuck<'a> {
             (TIME_IS_UP, _) if self.cause.contains(DEADLINE_PASSED) => format!(
                 "it has reached its pivot, so it cannot be undone, and continues late; find out why {program} is slow"
             ),
-            (TIME_IS_UP, Some(DECISION)) if self.cause.contains(LOST_DECISION) => format!(
-                "check at its participants whether it went on before the restore; if so, decide it again in your \
-                 application, and otherwise run `tercet saga compensate {id} --reason WHY`"
+            (TIME_IS_UP, _) if self.cause.contains(PUT_OFF) => format!(
+                "the system that {program} calls keeps answering \"not now\" (HTTP 429) for this call: find out why"
+            ),
+            (MAY_BE_BEHIND, _) => format!(
+                "its database was restored, so check what happened in the lost time: give a lost decision again in \
+                 your application, repeat a lost cancel with `tercet saga compensate {id} --reason WHY`, or let its \
+                 limits and refusals count again with `tercet saga retry {id} --reason WHY`"
             ),
             (TIME_IS_UP, Some(sleep @ (DELAY | DECISION))) => format!(
                 "the step after its {} fails: fix the error that `tercet saga show {id}` names; {continues}",

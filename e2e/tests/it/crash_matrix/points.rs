@@ -24,12 +24,16 @@ fn names() -> Vec<String> {
     sources.flat_map(|(_, it)| names_in(it)).collect()
 }
 
-/// The names in the SDK, without those that no live saga passes.
+/// The names in the SDK, without those of its rare work: retention, restores, and arguments that are made from results.
 pub(super) fn of_sdk_sagas() -> Vec<String> {
     let mut sources = sources();
     sources.retain(|(file, _)| {
         let module = file.split_once("libs/sdk/src/");
-        module.is_some_and(|(_, it)| !it.starts_with("testing") && !it.starts_with("retention"))
+        module.is_some_and(|(_, it)| {
+            !["testing", "retention", "restore", "arguments"]
+                .iter()
+                .any(|other| it.starts_with(other))
+        })
     });
     sources.iter().flat_map(|(_, it)| names_in(it)).collect()
 }

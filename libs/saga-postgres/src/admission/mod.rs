@@ -145,9 +145,7 @@ impl Gate {
         let long_waits = registry.kinds().flat_map(|kind| kind.long_waits());
         let long_waits: Vec<&str> = long_waits.copied().collect();
         let kinds = store::live(&mut conn, &registry.names(), &long_waits).await?;
-        let awake = kinds
-            .iter()
-            .map(|live| live.running + live.compensating + live.stuck);
+        let awake = kinds.iter().map(|live| live.awake);
         (self.window()).count_live(usize::try_from(awake.sum::<i64>()).unwrap_or(usize::MAX));
         for mut live in kinds {
             let versions = registry

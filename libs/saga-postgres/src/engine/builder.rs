@@ -22,6 +22,7 @@ pub struct EngineBuilder {
     kinds: Vec<Arc<dyn Kind>>,
     batch_connections: u32,
     paused_subjects: Option<&'static str>,
+    restore_check: &'static str,
     solo: Option<Solo>,
 }
 
@@ -35,6 +36,7 @@ impl Engine {
             kinds: Vec::new(),
             batch_connections: 0,
             paused_subjects: None,
+            restore_check: "NULL",
             solo: None,
         }
     }
@@ -55,6 +57,14 @@ impl EngineBuilder {
     /// [retry](crate::Action::Retry) sends its command. The pause does not count against its step's budget.
     pub fn paused_subjects(mut self, query: &'static str) -> Self {
         self.paused_subjects = Some(query);
+        self
+    }
+
+    /// Sets an SQL expression that fails until it is known whether the database was restored. No transition that
+    /// depends on a restore happens before that. This is for `tercet-sdk`.
+    #[doc(hidden)]
+    pub fn restore_check(mut self, expression: &'static str) -> Self {
+        self.restore_check = expression;
         self
     }
 
@@ -110,6 +120,7 @@ impl<S, P> Engine<S, P> {
             builder.options,
             builder.batch_connections,
             builder.paused_subjects,
+            builder.restore_check,
             builder.solo,
         );
         Self {

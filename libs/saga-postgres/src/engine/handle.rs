@@ -166,7 +166,8 @@ impl<S, P> Engine<S, P> {
     ///
     /// The first decision for a step counts. The judgement is [`Judgement::Applied`] if the step has this decision,
     /// from this call or an earlier one. It is [`Judgement::Early`] if the decision is stored until the saga reaches
-    /// that step, and otherwise [`Judgement::Late`]. Commit after each of them.
+    /// that step, and otherwise [`Judgement::Late`]. A refusal is [`Judgement::TooEarly`] while the saga is
+    /// [behind](tercet_saga::Saved::behind). Commit after each of them.
     ///
     /// # Errors
     /// There is no such saga, its row cannot be run here, or the step [cannot take](Error::Undecidable) this decision.

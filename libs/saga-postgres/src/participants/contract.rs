@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, error::Error, fmt, future::Future, time::Instan
 
 use serde_json::Value;
 use sqlx::PgConnection;
-use tercet_saga::{Definition, Direction, Saga};
+use tercet_saga::{Direction, Saga};
 use tracing::{Instrument as _, Span};
 use uuid::Uuid;
 
@@ -34,11 +34,15 @@ pub trait Participants<S: Saga>: Send + Sync + 'static {
         None
     }
 
-    /// Returns the terms of a saga with this data. They are stored with its timeline, at its start and whenever it
-    /// learns. This is for `tercet-sdk`, which compares them before a deployment.
+    /// Returns what to store of a step's command and its undo when the step starts. This is for `tercet-sdk`.
     #[doc(hidden)]
-    fn terms_of(&self, _definition: &Definition<S>, _data: &S::Data) -> Option<Value> {
+    fn arguments_of(&self, _step: &S::Command, _undo: &S::Command) -> Option<Value> {
         None
+    }
+
+    /// Returns whether this participant is another service, whose results may have fields that the saga ignores.
+    fn is_separate(&self, _participant: &str) -> bool {
+        true
     }
 
     /// Returns the name of the participant that gets this command, for an [`Outline`](crate::Outline).
@@ -225,6 +229,10 @@ pub struct Outgoing<C> {
     /// For the pivot, this is the saga's [deadline](Saga::DEADLINE). A participant that has not begun the work by then
     /// may refuse it.
     pub begin_by: Option<Instant>,
+    /// Whether the saga has sent this command before.
+    pub is_repeat: bool,
+    /// Whether the saga [may be behind](tercet_saga::Saved::behind).
+    pub is_behind: bool,
     /// The command itself.
     pub command: C,
 }

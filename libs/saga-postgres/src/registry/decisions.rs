@@ -6,6 +6,7 @@
 
 use std::{collections::BTreeMap, mem::take, sync::Arc};
 
+use serde_json::json;
 use tercet_error_chain::chain;
 use tercet_saga::{
     Class, Direction, Input, Jitter, Judgement, Reply as _, Saga, Status, Transition, Verdict,
@@ -17,7 +18,7 @@ use super::{kind::Change, registered::Registered, stored::Stored};
 use crate::{
     error::Error,
     participants::{OutcomeEvent, Participants},
-    store::{KeptDecision, Note, STEP_DECISION, STEP_RESULT},
+    store::{KeptDecision, Note, SAGA_TERMS, STEP_DECISION, STEP_RESULT, SagaRow, require_no_loss},
 };
 
 impl<S: Saga, P: Participants<S>> Registered<S, P> {
@@ -27,8 +28,12 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
         stored: Stored<S>,
         decision: &KeptDecision,
     ) -> Result<Change, Error> {
-        self.check_decision(&stored, decision)?;
-        if let Some(judgement) = stored.history.judge(decision, stored.before.status) {
+        let is_refusal = self.check_decision(&stored, decision)?;
+        let is_held = is_refusal
+            && stored.history.is_behind
+            && self.definition.can_compensate(&stored.before);
+        let known = stored.history.judge(decision, stored.before.status);
+        if let Some(judgement) = known.or(is_held.then_some(Judgement::TooEarly)) {
             let unchanged = Transition {
                 instance: stored.before.clone(),
                 effects: Vec::new(),
@@ -49,7 +54,42 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
         self.change_from(stored, transition, notes)
     }
 
-    fn check_decision(&self, stored: &Stored<S>, decision: &KeptDecision) -> Result<(), Error> {
+    /// Reads a row, unless this program would lose a field of one of its results or decisions.
+    pub(super) fn read(&self, row: SagaRow) -> Result<Stored<S>, Error> {
+        let stored = Stored::<S>::read(row)?;
+        if !S::KEEPS_FIELDS || !stored.before.status.is_live() {
+            return Ok(stored);
+        }
+        let mut lost = Vec::new();
+        for step in self.definition.steps() {
+            // Another service may return more than this one needs.
+            if step
+                .participant()
+                .is_some_and(|name| self.participants.is_separate(name))
+            {
+                continue;
+            }
+            let kept = stored
+                .history
+                .decisions
+                .iter()
+                .find(|kept| kept.step == step.name());
+            let kept = kept.and_then(|kept| {
+                self.participants
+                    .result_of(&self.reply_of(&stored, kept).ok()?)
+            });
+            let result = stored.history.results.get(step.name()).or(kept.as_ref());
+            lost.extend(
+                result
+                    .into_iter()
+                    .flat_map(|result| step.lost_fields(result)),
+            );
+        }
+        require_no_loss(stored.saga.saga_id, &lost).map(|()| stored)
+    }
+
+    /// Returns whether it is a refusal.
+    fn check_decision(&self, stored: &Stored<S>, decision: &KeptDecision) -> Result<bool, Error> {
         let refuse = |why: &str| Error::Undecidable {
             saga_id: stored.saga.saga_id,
             step: decision.step.clone(),
@@ -63,8 +103,8 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
             .map_err(|error| refuse(&error.to_string()))?;
         let reply = self.reply_of(stored, decision);
         match reply.map_err(|error| refuse(&chain(&error)))?.verdict() {
-            Verdict::Succeeded => Ok(()),
-            Verdict::Refused(_) if step.class() == Class::Compensatable => Ok(()),
+            Verdict::Succeeded => Ok(false),
+            Verdict::Refused(_) if step.class() == Class::Compensatable => Ok(true),
             Verdict::Refused(_) => Err(refuse(
                 "nothing is undone after the pivot, so it cannot be refused; give it a result that a later step reads",
             )),
@@ -79,17 +119,21 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
         transition: &mut Transition<S>,
         notes: &mut Vec<Note>,
     ) -> Result<(), Error> {
-        notes.extend(stored.follow(&self.definition, transition)?);
+        let former = stored.follow(&self.definition, transition, notes)?;
+        notes.extend(former);
         let mut kept = take(&mut stored.history.decisions);
         while stored.before.status == Status::Running
             && let Some(at) = (kept.iter()).position(|early| early.step == stored.before.step)
         {
             let next = self.apply_decision(&stored, &kept.swap_remove(at), notes)?;
-            notes.extend(stored.follow(&self.definition, &next)?);
+            let former = stored.follow(&self.definition, &next, notes)?;
+            notes.extend(former);
             transition.instance = next.instance;
             transition.effects.extend(next.effects);
             transition.log.extend(next.log);
         }
+        let terms = (self.definition).terms_of_sleep(&stored.before, &stored.history.terms);
+        notes.extend(terms.map(|terms| stored.note(SAGA_TERMS, json!(terms).to_string())));
         Ok(())
     }
 

@@ -2,16 +2,17 @@
 
 use std::{
     any::{Any, TypeId},
+    panic::{AssertUnwindSafe, catch_unwind},
     sync::{Arc, Mutex, PoisonError},
 };
 
 use futures::{FutureExt as _, future::BoxFuture};
-use serde_json::Value;
+use serde_json::{Value, json};
 use sqlx::PgConnection;
 use tercet_saga::{
     CALL_QUEUED, Class, Definition, DefinitionId, Direction, Effect, Entry, Input, Instance,
-    Jitter, Judgement, Reply as _, Rules, STEP_SKIPPED, Saga, SendCommand, SendFailure, Step,
-    Timing, Transition, start,
+    Jitter, Judgement, MAY_BE_BEHIND, Reply as _, Rules, STEP_SKIPPED, Saga, SendCommand,
+    SendFailure, Step, Timing, Transition, start,
 };
 use time::OffsetDateTime;
 use tokio::time::Instant;
@@ -30,7 +31,7 @@ use crate::{
         Abandoned, BoxError, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants, SagaRef,
         Stuck,
     },
-    store::{KeptDecision, LEARNED_TERMS, Note, SAGA_TERMS, STEP_RESULT, SagaRow, Save},
+    store::{KeptDecision, Note, SAGA_TERMS, STEP_ARGUMENTS, STEP_RESULT, SagaRow, Save},
 };
 
 pub(crate) struct Registered<S: Saga, P> {
@@ -65,16 +66,21 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
         }
     }
 
-    /// Returns the line with the saga's terms for its present data, if it has any.
-    fn terms(&self, entry: &'static str, saga: &Instance<S::Data>) -> Option<Note> {
-        let terms = (self.participants).terms_of(&self.definition, saga.current())?;
-        Some(Note {
-            entry,
-            step: saga.step.clone(),
-            direction: Direction::Forward,
-            command_id: None,
-            detail: terms.to_string(),
-        })
+    /// Returns the line with the arguments of a step that starts, and of its undo.
+    fn arguments(&self, saga: &Instance<S::Data>, send: &SendCommand<S::Command>) -> Option<Note> {
+        let mut steps = self.definition.steps().iter();
+        let step = steps.find(|step| step.name() == send.step)?;
+        if send.again || send.direction == Direction::Backward {
+            return None;
+        }
+        // An undo's function need not work for a saga that never compensates.
+        let undo = catch_unwind(AssertUnwindSafe(|| {
+            step.undo_command(step.data_for_undo(&saga.data, saga.current()))
+        }));
+        let arguments = self
+            .participants
+            .arguments_of(&send.command, &undo.ok()??)?;
+        Some(forward_note(STEP_ARGUMENTS, saga, &arguments))
     }
 
     /// [`change`](Self::change) for a saga that exists.
@@ -103,11 +109,7 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
         }
         let was_asleep = self.definition.is_asleep(before);
         let (saga, version, now) = (stored.saga.clone(), before.version, stored.now);
-        let learned = before.learned.clone();
         self.apply_kept_decisions(stored, &mut transition, &mut notes)?;
-        if transition.instance.learned != learned {
-            notes.extend(self.terms(LEARNED_TERMS, &transition.instance));
-        }
         let mut change = self.change(saga, version, transition, notes, now)?;
         change.after_commit.was_asleep = was_asleep;
         change.reports.extend(abandoned.map(Report::Abandoned));
@@ -144,7 +146,7 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
         saga: SagaRef,
         version: i64,
         transition: Transition<S>,
-        notes: Vec<Note>,
+        mut notes: Vec<Note>,
         now: OffsetDateTime,
     ) -> Result<Change, Error> {
         let Transition {
@@ -153,8 +155,12 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
             log,
             judgement,
         } = transition;
+        if let Some(Effect::Send(send)) = effects.last() {
+            notes.extend(self.arguments(&instance, send));
+        }
         let is_asleep = self.definition.is_asleep(&instance);
         let is_queued = instance.waiting_reason.as_deref() == Some(CALL_QUEUED);
+        let is_behind = instance.stuck_reason.as_deref() == Some(MAY_BE_BEHIND);
         let is_marked = log.iter().any(|line| line.entry == Entry::Stuck);
         let reason = instance.stuck_reason.clone().filter(|_| is_marked);
         let stuck = reason.map(|reason| Stuck {
@@ -178,7 +184,9 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
         for effect in effects {
             match effect {
                 Effect::RunLocal(local) => locals.push(local),
-                Effect::Send(send) => command = Some(Arc::clone(&self).command(&saga, send, now)),
+                Effect::Send(send) => {
+                    command = Some(Arc::clone(&self).command(&saga, send, now, is_behind))
+                }
                 Effect::Finish(status) => {
                     let age = (now - save.instance.started_at).unsigned_abs();
                     finished = Some((status, age));
@@ -214,6 +222,7 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
         saga: &SagaRef,
         send: SendCommand<S::Command>,
         now: OffsetDateTime,
+        is_behind: bool,
     ) -> Command {
         let time_left = send
             .begin_by
@@ -227,6 +236,8 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
             epoch: send.epoch,
             traceparent: saga.traceparent.clone(),
             begin_by: time_left.and_then(|left| std::time::Instant::now().checked_add(left)),
+            is_repeat: send.again,
+            is_behind,
             command: send.command,
         };
         Command {
@@ -240,6 +251,16 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
                 async move { kind.participants.send(outgoing).await }.boxed()
             })),
         }
+    }
+}
+
+fn forward_note<D>(entry: &'static str, saga: &Instance<D>, detail: &Value) -> Note {
+    Note {
+        entry,
+        step: saga.step.clone(),
+        direction: Direction::Forward,
+        command_id: None,
+        detail: detail.to_string(),
     }
 }
 
@@ -292,7 +313,10 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
         // Times are relative to the start: see `store::insert`.
         let now = OffsetDateTime::UNIX_EPOCH;
         let started = start(&self.definition, saga.saga_id, data, now);
-        let note = self.terms(SAGA_TERMS, &started.instance);
+        let note = self
+            .definition
+            .terms()
+            .map(|terms| forward_note(SAGA_TERMS, &started.instance, &json!(terms)));
         let version = started.instance.version;
         let mut change = self.change(saga, version, started, Vec::from_iter(note), now)?;
         change.after_commit.is_start = true;
@@ -304,7 +328,7 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
         row: SagaRow,
         input: Input<&OutcomeEvent>,
     ) -> Result<Change, Error> {
-        let stored = Stored::<S>::read(row)?;
+        let stored = self.read(row)?;
         let input = input.try_map(|outcome| {
             let reply = self.participants.read(outcome, &stored.before.data);
             reply.map_err(|source| Error::Unreadable {
@@ -332,7 +356,7 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
     }
 
     fn skip(self: Arc<Self>, row: SagaRow, actor: &str) -> Result<Change, Error> {
-        let stored = Stored::<S>::read(row)?;
+        let stored = self.read(row)?;
         let saga = &stored.before;
         let is_undo = saga.direction == Direction::Backward;
         let is_after_pivot =
@@ -351,7 +375,8 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
     }
 
     fn decide(self: Arc<Self>, row: SagaRow, decision: &KeptDecision) -> Result<Change, Error> {
-        self.take_decision(Stored::read(row)?, decision)
+        let stored = self.read(row)?;
+        self.take_decision(stored, decision)
     }
 
     fn outline(&self, row: SagaRow) -> Result<Outline, Error> {

@@ -6,7 +6,7 @@ use time::OffsetDateTime;
 use crate::{
     error::Error,
     participants::SagaRef,
-    store::{FORMER_DATA, History, Note, SagaRow, State, read_data},
+    store::{FORMER_DATA, History, Note, STEP_RESULT, SagaRow, State, read_data},
 };
 
 /// A saga as it was before a transition.
@@ -54,6 +54,9 @@ impl<S: Saga> Stored<S> {
             .left_out(&self.history.left_out)
             .blocked(self.history.was_blocked)
             .restored(self.history.was_restored)
+            .behind(self.history.is_behind)
+            .terms(&self.history.terms)
+            .results(&self.history.results)
             .former_data(&self.former_data)
     }
 
@@ -63,7 +66,11 @@ impl<S: Saga> Stored<S> {
         &mut self,
         definition: &Definition<S>,
         transition: &Transition<S>,
+        notes: &[Note],
     ) -> Result<Option<Note>, Error> {
+        for note in notes.iter().filter(|note| note.entry == STEP_RESULT) {
+            (self.history.results).insert(note.step.clone(), serde_json::from_str(&note.detail)?);
+        }
         let left_out = transition.log.iter().filter(|line| line.is_left_out());
         (self.history.left_out).extend(left_out.map(|line| line.step.clone()));
         let (mut note, former) = (None, self.before.current());

@@ -34,6 +34,8 @@ pub(crate) struct Live {
     pub(crate) compensating: i64,
     pub(crate) stuck: i64,
     pub(crate) asleep: i64,
+    /// Of all four, those that have work to do. A restore flags the sleeping sagas too.
+    pub(crate) awake: i64,
     /// Of those that are neither stuck, nor asleep, nor in a long wait.
     pub(crate) oldest_seconds: f64,
 }
@@ -44,12 +46,13 @@ pub(crate) async fn live(
     kinds: &[&str],
     long_waits: &[&str],
 ) -> Result<Vec<Live>, Error> {
-    let rows: Vec<(String, i64, i64, i64, i64, f64)> = sqlx::query_as(
+    let rows: Vec<(String, i64, i64, i64, i64, i64, f64)> = sqlx::query_as(
         "SELECT wanted.kind,
                 count(*) FILTER (WHERE status = 'RUNNING' AND stuck_reason IS NULL AND wait <> $3),
                 count(*) FILTER (WHERE status = 'COMPENSATING' AND stuck_reason IS NULL),
                 count(*) FILTER (WHERE stuck_reason IS NOT NULL),
                 count(*) FILTER (WHERE stuck_reason IS NULL AND wait = $3),
+                count(*) FILTER (WHERE wait <> $3),
                 coalesce(extract(epoch FROM now() - min(started_at) FILTER (
                              WHERE stuck_reason IS NULL AND wait <> $3
                                AND coalesce(waiting_reason, '') <> ALL ($2))),
@@ -63,12 +66,13 @@ pub(crate) async fn live(
     .bind(ASLEEP)
     .fetch_all(conn)
     .await?;
-    let live = |(kind, running, compensating, stuck, asleep, oldest_seconds)| Live {
+    let live = |(kind, running, compensating, stuck, asleep, awake, oldest_seconds)| Live {
         kind,
         running,
         compensating,
         stuck,
         asleep,
+        awake,
         oldest_seconds,
     };
     Ok(rows.into_iter().map(live).collect())

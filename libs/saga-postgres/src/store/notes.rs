@@ -5,10 +5,10 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use sqlx::{PgConnection, Row as _, types::Json};
+use sqlx::{AssertSqlSafe, PgConnection, Row as _, types::Json};
 use tercet_saga::{
-    CALL_QUEUED, COMMAND_REJECTED, Direction, Judgement, LogEntry, RESTORED, STEP_ERROR,
-    STEP_LEFT_OUT, Status,
+    CALL_QUEUED, CAUGHT_UP, COMMAND_REJECTED, Direction, Judgement, LogEntry, RESTORED, Results,
+    STEP_ERROR, STEP_LEFT_OUT, Status, Terms,
 };
 use uuid::Uuid;
 
@@ -16,22 +16,25 @@ use super::row::SagaRow;
 use crate::error::Error;
 
 /// The detail is the step's result as JSON.
-pub(crate) const STEP_RESULT: &str = "STEP_RESULT";
+pub const STEP_RESULT: &str = "STEP_RESULT";
 
-/// The detail is a [`KeptDecision`] as JSON. Only the first decision for a wait is stored.
-pub(crate) const STEP_DECISION: &str = "STEP_DECISION";
+/// The detail is the decision as JSON. Only the first decision for a wait is stored.
+pub const STEP_DECISION: &str = "STEP_DECISION";
 /// The detail is the saga's data as JSON, as it was before this step's reply changed it.
 pub const FORMER_DATA: &str = "FORMER_DATA";
-/// The detail has what [`Participants::terms_of`](crate::Participants::terms_of) returned at the saga's start.
+/// The detail has [`Terms`] as JSON. A later line adds to the earlier ones.
 pub const SAGA_TERMS: &str = "SAGA_TERMS";
-/// The detail has the same for the data that the saga has just learned.
-pub const LEARNED_TERMS: &str = "LEARNED_TERMS";
+/// The detail is what [`Participants::arguments_of`](crate::Participants::arguments_of) returned when the step started.
+pub const STEP_ARGUMENTS: &str = "STEP_ARGUMENTS";
+/// Only release 0.1.12 has written these.
+const LEARNED_TERMS: &str = "LEARNED_TERMS";
 /// These lines are data, and are left out where a timeline is shown.
 pub(crate) const HIDDEN: &[&str] = &[
     STEP_RESULT,
     STEP_DECISION,
     FORMER_DATA,
     SAGA_TERMS,
+    STEP_ARGUMENTS,
     LEARNED_TERMS,
 ];
 
@@ -91,8 +94,12 @@ pub(crate) struct History {
     pub(crate) left_out: Vec<String>,
     /// A line [is blocked](LogEntry::is_blocked).
     pub(crate) was_blocked: bool,
-    /// An operator has added the line `RESUMED` with the detail `RESTORED`, as the manual says for a restore.
+    /// It has the line `RESUMED` with the detail `RESTORED`.
     pub(crate) was_restored: bool,
+    /// No such line with the detail `CAUGHT_UP` follows that one.
+    pub(crate) is_behind: bool,
+    pub(crate) terms: Terms,
+    pub(crate) results: Results,
     pub(crate) decisions: Vec<KeptDecision>,
     /// The steps that have succeeded or were refused. They are read only for a saga with a decision.
     pub(crate) ended: Vec<String>,
@@ -117,48 +124,63 @@ impl History {
     }
 }
 
-/// Gives each of these locked rows its history.
+/// Gives each of these locked rows its history. `check` is [the check for a restore](crate::EngineBuilder::restore_check).
 pub(crate) async fn read_histories(
     conn: &mut PgConnection,
     rows: Vec<&mut SagaRow>,
+    check: &str,
 ) -> Result<(), Error> {
     if rows.is_empty() {
         return Ok(());
     }
     let saga_ids: Vec<Uuid> = rows.iter().map(|row| row.saga.saga_id).collect();
-    let query = sqlx::query(
-        "SELECT coalesce(left_out, '{}') AS left_out, was_blocked IS TRUE AS was_blocked,
-                was_restored IS TRUE AS was_restored, coalesce(decisions, '{}') AS decisions,
-                CASE WHEN decisions IS NULL THEN '{}' ELSE coalesce(ended, '{}') END AS ended,
-                coalesce(former_data, '[]') AS former_data
+    let query = sqlx::query(AssertSqlSafe(format!(
+        "SELECT coalesce(left_out, '{{}}') AS left_out, was_blocked IS TRUE AS was_blocked, restores[1] AS last_restore,
+                coalesce(decisions, '{{}}') AS decisions,
+                CASE WHEN decisions IS NULL THEN '{{}}' ELSE coalesce(ended, '{{}}') END AS ended,
+                coalesce(former_data, '[]') AS former_data, coalesce(terms, '[]') AS terms, coalesce(results, '[]') AS results,
+                (SELECT {check}) AS checked
            FROM unnest($1::uuid[]) WITH ORDINALITY AS it (id, ordinal), LATERAL (
                 SELECT array_agg(step) FILTER (WHERE entry = $2) AS left_out,
                        bool_or((entry, detail) = ('WAITING', $3) OR (entry = 'STUCK' AND starts_with(detail, $4))) AS was_blocked,
-                       bool_or((entry, detail) = ('RESUMED', $5)) AS was_restored,
+                       array_agg(detail ORDER BY seq DESC) FILTER (WHERE entry = 'RESUMED' AND detail = ANY ($5)) AS restores,
                        array_agg(detail::json) FILTER (WHERE entry = $6) AS decisions,
                        json_agg(ARRAY[step, detail] ORDER BY seq) FILTER (WHERE entry = $7) AS former_data,
+                       json_agg(detail::json ORDER BY seq) FILTER (WHERE entry = $8) AS terms,
+                       json_agg(ARRAY[step, detail]) FILTER (WHERE entry = $9) AS results,
                        array_agg(step) FILTER (WHERE entry IN ('STEP_SUCCEEDED', 'STEP_REFUSED')) AS ended
                   FROM saga_log WHERE saga_id = it.id) AS lines
-          ORDER BY ordinal",
-    );
+          ORDER BY ordinal"
+    )));
     let histories = query
         .bind(saga_ids)
         .bind(STEP_LEFT_OUT)
         .bind(CALL_QUEUED)
         .bind(COMMAND_REJECTED)
-        .bind(RESTORED)
+        .bind([RESTORED, CAUGHT_UP])
         .bind(STEP_DECISION)
         .bind(FORMER_DATA)
+        .bind(SAGA_TERMS)
+        .bind(STEP_RESULT)
         .fetch_all(conn)
         .await?;
     for (row, history) in rows.into_iter().zip(histories) {
         let decisions: Vec<Json<KeptDecision>> = history.try_get("decisions")?;
         let Json(former_data) = history.try_get("former_data")?;
+        let last_restore: Option<&str> = history.try_get("last_restore")?;
+        let Json::<Vec<Terms>>(terms) = history.try_get("terms")?;
+        let Json::<Vec<(String, String)>>(results) = history.try_get("results")?;
+        // A result that is nested too deeply fails where it is used.
+        let parse =
+            |(step, json): (String, String)| Some((step, serde_json::from_str(&json).ok()?));
         row.history = History {
+            terms: terms.into_iter().collect(),
+            results: results.into_iter().filter_map(parse).collect(),
+            is_behind: last_restore == Some(RESTORED),
             former_data,
             left_out: history.try_get("left_out")?,
             was_blocked: history.try_get("was_blocked")?,
-            was_restored: history.try_get("was_restored")?,
+            was_restored: last_restore.is_some(),
             decisions: decisions.into_iter().map(|Json(kept)| kept).collect(),
             ended: history.try_get("ended")?,
         };

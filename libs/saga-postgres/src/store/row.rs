@@ -102,12 +102,23 @@ pub(crate) struct OtherRelease(String);
 
 fn parse<S: Saga>(json: &str) -> Result<S::Data, BoxError> {
     if S::KEEPS_FIELDS {
-        let lost = lost_fields::<S>(&serde_json::from_str(json)?)?.join(", ");
-        if !lost.is_empty() {
-            return Err(format!("this program would lose {lost}; roll it back, or add #[serde(alias)] or DROPPED_FIELDS").into());
-        }
+        no_loss(&lost_fields::<S>(&serde_json::from_str(json)?)?)?;
     }
     Ok(serde_json::from_str(json)?)
+}
+
+/// Fails as [`read_data`] does if this program would lose fields of the saga's results.
+pub(crate) fn require_no_loss(saga_id: Uuid, lost: &[String]) -> Result<(), Error> {
+    no_loss(lost).map_err(|why| corrupt(saga_id, "results", OtherRelease(why).into()))
+}
+
+fn no_loss(lost: &[String]) -> Result<(), String> {
+    match &*lost.join(", ") {
+        "" => Ok(()),
+        lost => Err(format!(
+            "this program would lose {lost}; roll it back, or add #[serde(alias)] or DROPPED_FIELDS"
+        )),
+    }
 }
 
 pub(super) fn saga_ref(row: &PgRow) -> sqlx::Result<SagaRef> {

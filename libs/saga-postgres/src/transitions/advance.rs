@@ -34,6 +34,8 @@ use crate::{
 pub(crate) struct Transitions {
     pub(crate) registry: Registry,
     pub(crate) batches: BatchPool,
+    /// [`EngineBuilder::restore_check`](crate::EngineBuilder::restore_check)
+    pub(crate) restore_check: &'static str,
     /// [`EngineBuilder::solo`](crate::EngineBuilder::solo)
     pub(crate) solo: Option<Solo>,
     /// Learns of each committed transition.
@@ -71,7 +73,7 @@ impl Transitions {
                 .kind_of(row)
                 .is_ok_and(|kind| kind.needs_timeline(row))
         });
-        store::read_histories(conn, rows).await
+        store::read_histories(conn, rows, self.restore_check).await
     }
 
     /// [`advance_all`](Self::advance_all) for one saga.
@@ -92,7 +94,7 @@ impl Transitions {
         mut row: SagaRow,
         decision: &KeptDecision,
     ) -> Result<(Judgement, Option<AfterCommit>), Error> {
-        store::read_histories(conn, vec![&mut row]).await?;
+        store::read_histories(conn, vec![&mut row], self.restore_check).await?;
         let (status, kind) = (row.head.status, self.registry.kind_of(&row));
         let repeated = row.history.judge(decision, status);
         let change = match kind.and_then(|kind| kind.decide(row, decision)) {

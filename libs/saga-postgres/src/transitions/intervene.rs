@@ -59,7 +59,11 @@ pub(crate) async fn intervene(
             let name = action.as_str();
             let input = match action {
                 Action::Retry => Input::Retry { actor },
-                Action::TurnBack(failure) => Input::Cancel(failure),
+                Action::TurnBack(failure) => {
+                    // An operator can find out what has happened in the lost time.
+                    row.history.is_behind = false;
+                    Input::Cancel(failure)
+                }
                 Action::Close { end, failure: why } => Input::Close(Closing { actor, why, end }),
             };
             (name, kind.advance(row, input)?)

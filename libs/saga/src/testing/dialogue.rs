@@ -59,6 +59,7 @@ impl Dialogue {
             former_data: Vec::new(),
             was_blocked: false,
             saved_at: now,
+            results: crate::Results::new(),
         };
         saga.record(effects, log);
         saga
@@ -79,6 +80,7 @@ pub struct Conversation<S: Saga> {
     former_data: Vec<(String, S::Data)>,
     was_blocked: bool,
     saved_at: OffsetDateTime,
+    results: crate::Results,
 }
 
 impl<S: Saga> fmt::Debug for Conversation<S> {
@@ -304,7 +306,12 @@ impl<S: Saga> Conversation<S> {
             .left_out(&self.left_out)
             .former_data(&self.former_data)
             .blocked(self.was_blocked)
+            .results(&self.results)
             .at(self.saved_at);
+        let result = match (&input, self.definition.find(&self.instance.step)) {
+            (Input::Outcome { reply, .. }, Some((_, step))) => step.result_in(reply),
+            _ => None,
+        };
         match saved.advance(input, self.now, Jitter::NONE) {
             Ok(Transition {
                 instance,
@@ -315,6 +322,14 @@ impl<S: Saga> Conversation<S> {
                 let (step, former) = (&self.instance.step, self.instance.current());
                 if former != instance.current() {
                     self.former_data.push((step.clone(), former.clone()));
+                }
+                if judgement == Judgement::Applied
+                    && log
+                        .iter()
+                        .any(|line| line.entry == crate::Entry::StepSucceeded)
+                {
+                    self.results
+                        .extend(result.map(|result| (step.clone(), result)));
                 }
                 if instance != self.instance {
                     self.saved_at = self.now;

@@ -77,7 +77,12 @@ fn outcome_after_the_deadline_does_not_begin_the_pivot() {
 #[test]
 fn saga_at_its_pivot_is_flagged_once_and_continues() {
     let mut saga = Dialogue::start::<Ride>(());
-    saga.answer(DONE).answer(queued()).wait(DEADLINE);
+    // It asks first, because its participant refuses a call that has not begun.
+    saga.answer(DONE)
+        .answer(queued())
+        .wait(DEADLINE)
+        .is_not_stuck();
+    saga.acks();
     assert_eq!(saga.instance().stuck_reason.as_deref(), Some(TIME_IS_UP));
     saga.answer(DONE).wait(DEADLINE).is_not_stuck();
     assert_eq!(saga.answer(DONE).instance().status, Status::Completed);

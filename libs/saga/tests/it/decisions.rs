@@ -1,8 +1,8 @@
 //! A step that waits for a decision, and has no command.
 
 use tercet_saga::{
-    DECISION, Definition, DefinitionError, Direction, Input, Jitter, Judgement, Otherwise, Saga,
-    Saved, Status, Step, TIME_IS_UP, Timing, command_id,
+    DECISION, Definition, DefinitionError, Direction, Input, Jitter, Judgement, MAY_BE_BEHIND,
+    Otherwise, Saga, Saved, Status, Step, TIME_IS_UP, Timing, command_id,
     testing::{CommandResult, Conversation, Dialogue, Ending, sweep},
 };
 
@@ -128,10 +128,14 @@ fn restored_saga_is_stuck_at_the_limit_and_still_takes_its_decision() {
     );
     let (mut instance, now) = (saga.instance().clone(), saga.now() + 2 * DAY);
     for (input, step, stuck) in [
-        (Input::Timer, "review", Some(TIME_IS_UP)),
-        (decision(&saga, "review", DONE), "capture", None),
+        (Input::Timer, "review", Some(MAY_BE_BEHIND)),
+        (
+            decision(&saga, "review", DONE),
+            "capture",
+            Some(MAY_BE_BEHIND),
+        ),
     ] {
-        let saved = Saved::new(&definition, &instance).restored(true);
+        let saved = Saved::new(&definition, &instance).behind(true);
         instance = saved.advance(input, now, Jitter::NONE).unwrap().instance;
         assert_eq!(
             (&*instance.step, instance.stuck_reason.as_deref()),

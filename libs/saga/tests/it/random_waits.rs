@@ -76,7 +76,10 @@ struct Run<S: Saga> {
 
 impl<S: Saga<Data = bool, Reply = Answer>> Run<S> {
     fn play(shape: u32, holds: bool, events: &[u32]) {
-        let definition = Definition::of_kind(S::NAME, shape, Timing::default()).unwrap();
+        let definition = match Definition::of_kind(S::NAME, shape, Timing::default()) {
+            Err(tercet_saga::DefinitionError::DelayOutlastsDeadline { .. }) => return,
+            definition => definition.unwrap(),
+        };
         let (steps, saga) = (
             S::steps_of(S::NAME, shape),
             Dialogue::start_from(definition, holds),

@@ -65,14 +65,19 @@ pub(super) enum Plan {
 impl Plan {
     /// `step` must be locked.
     pub(super) fn of(request: &Request, step: &Step) -> Self {
+        let mut state = step.state;
+        if step.may_be_incomplete {
+            // Unlike a handler's rows, its call was not taken back with the database.
+            state.attempts = state.attempts.max(1);
+        }
         let next = match request.direction {
             // An operator may have done its work by hand.
             _ if step.is_abandoned => Next::Leave,
-            Direction::Forward => step.state.next_for_command(),
-            Direction::Backward => step.state.next_for_undo(),
+            Direction::Forward => state.next_for_command(),
+            Direction::Backward => state.next_for_undo(),
         };
         match next {
-            Next::RunHandler if request.is_late() && step.state.attempts == 0 => {
+            Next::RunHandler if request.is_late() && state.attempts == 0 => {
                 let why = format!(
                     "{}: the saga's deadline has passed before the call's turn",
                     request.key.step

@@ -19,6 +19,8 @@ pub(crate) const REFUSAL: &str = "refusal";
 
 /// The metadata of a response that is [`Response::Queued`]. As a reason, it would put an older orchestrator to sleep.
 pub(crate) const QUEUED: &str = "tercet-queued";
+/// In a request, the metadata that asks whether the participant has all its rows of the saga. In the response, it has.
+pub(crate) const IS_COMPLETE: &str = "tercet-is-complete";
 /// The metadata of a request that has [`Request::begin_by`], in milliseconds from now.
 pub(crate) const BEGIN_WITHIN: &str = "tercet-begin-within-ms";
 

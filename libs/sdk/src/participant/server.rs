@@ -20,11 +20,11 @@ use uuid::Uuid;
 use super::{
     commands::Commands,
     request::{
-        BEGIN_WITHIN, Failed, Follows, HANDLER_FAILED, NoAck, QUEUED, REFUSAL, RESULT_UNKNOWN,
-        Request, Response,
+        BEGIN_WITHIN, Failed, Follows, HANDLER_FAILED, IS_COMPLETE, NoAck, QUEUED, REFUSAL,
+        RESULT_UNKNOWN, Request, Response,
     },
 };
-use crate::retention;
+use crate::{restore, retention};
 use tercet_participant::protocol::{self as server, command_ack, command_key, complete};
 
 /// Before the caller's deadline, which would count towards its circuit breaker.
@@ -59,6 +59,14 @@ impl ParticipantService for Server {
         let (key, subject_id) = complete(key.zip(subject_id), violations)?;
         retention::check(&self.pool, self.retention, key.saga_id).await?;
 
+        let mut metadata = MetadataMap::new();
+        if call.metadata().contains_key(IS_COMPLETE)
+            && restore::is_complete(&self.pool, key.saga_id)
+                .await
+                .map_err(|error| unavailable(ERRORS, &error))?
+        {
+            metadata.insert(IS_COMPLETE, MetadataValue::from_static("true"));
+        }
         let within = call.metadata().get(BEGIN_WITHIN);
         let within = within.and_then(|millis| millis.to_str().ok()?.parse().ok());
         let payload = call.into_inner().payload;
@@ -71,7 +79,6 @@ impl ParticipantService for Server {
             begin_by: within
                 .and_then(|millis| Instant::now().checked_add(Duration::from_millis(millis))),
         };
-        let mut metadata = MetadataMap::new();
         let (ack, waiting_reason) = match entry.submit(request, ANSWER_WITHIN).await {
             Ok(Response::Ack(ack)) => (ack, String::new()),
             Ok(Response::Waiting(reason)) => (Ack::InProgress, reason),

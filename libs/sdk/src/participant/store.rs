@@ -13,7 +13,7 @@ use super::{
     request::{Failed, Queued, Request},
     rules::{Forward, StepState},
 };
-use crate::{command::Reply, error::Result};
+use crate::{command::Reply, error::Result, restore};
 
 /// In `outside_calls.refusal` without an error: the other system has answered "not now" to every attempt.
 pub(super) const ONLY_PUT_OFF: &str = "ONLY_PUT_OFF";
@@ -30,6 +30,8 @@ pub(super) struct Step {
     pub(super) all_attempts: i32,
     pub(super) result: Option<Value>,
     pub(super) is_abandoned: bool,
+    /// A restore may have lost an attempt.
+    pub(super) may_be_incomplete: bool,
     /// The command's latest attempt has failed.
     pub(super) failed: Option<Failed>,
     /// Its latest attempt that has ended was answered with "not now".
@@ -41,7 +43,7 @@ pub(super) struct Step {
 /// A few "not now" may be bad luck in a long queue, so [`Queued::PutOff`] takes three.
 const STEPS: &str = "
     SELECT step.* FROM unnest($1::uuid[], $2::text[], $3::text[]) WITH ORDINALITY AS it (saga_id, step, direction, ordinal), LATERAL (
-        SELECT forward.outcome->>'event_type' AS reply, forward.outcome->'payload'->'result' AS result,
+        SELECT it.saga_id, (SELECT tercet_restored_at()) AS restored_at, forward.outcome->>'event_type' AS reply, forward.outcome->'payload'->'result' AS result,
                forward.outcome->'payload' ? 'isResultUnknown' IS TRUE AS needs_undo,
                forward.undone, undo.outcome IS NOT NULL AS is_undo_decided, waiting.reason IS NOT NULL AS is_waiting,
                coalesce(call.attempt, 0) AS attempts, call.direction = it.direction IS TRUE AS is_own_call, call.error, call.refusal,
@@ -112,6 +114,10 @@ impl Step {
             },
             all_attempts,
             result: result.map(|Json(result)| result),
+            may_be_incomplete: restore::may_have_lost(
+                row.try_get("restored_at")?,
+                row.try_get("saga_id")?,
+            ),
             is_abandoned: row.try_get("is_abandoned")?,
             is_put_off: is_own_call && error.is_none() && refusal.is_some(),
             failed: error

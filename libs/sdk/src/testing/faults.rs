@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use super::process::{Decide, StepDecision};
 use crate::{
-    action::{Action, Outcome},
+    action::Outcome,
     command::Reply,
     config::Config,
     error::Result,
@@ -194,14 +194,15 @@ impl Faults {
 
     /// Ends the wait of this step as [`Running::decide_step`](crate::Running::decide_step) does. In one run, the
     /// decision comes before the saga's first command. Each [`Wait`](crate::Wait) that the saga reaches needs one.
-    pub fn decide_step<A, R: serde::Serialize>(
+    pub fn decide_step<R: serde::Serialize>(
         mut self,
-        step: Action<A, R>,
+        step: impl Into<crate::StepRef<R>>,
         outcome: Outcome<R>,
     ) -> Self {
+        let step = step.into();
         self.decisions.push(StepDecision {
-            participant: (!step.is_wait()).then_some(step.participant),
-            step: step.step,
+            participant: step.participant,
+            step: step.name,
             reply: outcome.into_reply().map_err(|why| why.to_string()),
         });
         self

@@ -29,7 +29,7 @@ const MISTAKES: [(&str, &str, &[&str]); 8] = [
     ("_cents: i64", "_cents: u32", &["E0631", ", i64)", ", u32)"]),
     // A wait has a decision of its type, and no handler.
     ("Done(true)", "Done(1)", &["E0308", "bool"]),
-    ("handle(CHARGE,", "handle(REVIEW,", &["E0277", "Waiting"]),
+    ("handle(CHARGE,", "handle(REVIEW,", &["E0308", "Wait<bool>"]),
     // The result that a handler returns, and that a later step reads.
     (
         "<Uuid>> {\n    Ok(Outcome::Done(call.subject_id",

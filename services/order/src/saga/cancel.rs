@@ -20,6 +20,8 @@ pub(crate) struct CancelOrder;
 
 impl Saga for CancelOrder {
     const NAME: &'static str = kind::CANCEL_ORDER;
+    // A new field is optional for the release before it, which must run these sagas during an upgrade.
+    const KEEPS_FIELDS: bool = false;
     const VERSION: u32 = kind::CANCEL_VERSION;
     const LONG_WAITS: &'static [&'static str] = &[REFUND_PENDING];
     type Data = Purchase;

@@ -55,6 +55,8 @@ fn with_hold() -> Vec<Step<PlaceOrder>> {
 
 impl Saga for PlaceOrder {
     const NAME: &'static str = kind::PLACE_ORDER;
+    // A new field is optional for the release before it, which must run these sagas during an upgrade.
+    const KEEPS_FIELDS: bool = false;
     const VERSION: u32 = kind::PLACE_VERSION;
     const LONG_WAITS: &'static [&'static str] = &[REFUND_PENDING];
     type Data = Placing;

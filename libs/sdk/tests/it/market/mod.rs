@@ -4,6 +4,8 @@ mod events;
 mod limits;
 mod queue;
 mod releases;
+mod restores;
+mod terms;
 mod waits;
 
 use std::{marker::PhantomData, time::Duration};

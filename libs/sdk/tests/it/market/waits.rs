@@ -242,37 +242,6 @@ async fn decision_that_can_never_count_is_an_error() {
 }
 
 #[tokio::test]
-async fn statement_for_a_restore_keeps_the_limit_from_undoing_a_sale() {
-    let page = include_str!("../../../../../docs/operate/recovery.md");
-    let (_, section) = page.split_once("## Restoring your own saga").unwrap();
-    let statement = section
-        .split("```")
-        .nth(1)
-        .unwrap()
-        .strip_prefix("sql")
-        .unwrap();
-    let market = Market::new().await;
-    let sagas = market.run().await;
-    let id = order(&sagas).await;
-    done(&sagas, id, START).await;
-    sqlx::raw_sql(statement)
-        .execute(market.0.pool())
-        .await
-        .unwrap();
-    expire(&sagas, id).await;
-    assert!(
-        report(&sagas, id)
-            .await
-            .stuck_cause
-            .unwrap()
-            .contains("a restore")
-    );
-    assert_eq!(approve(&sagas, id, "Ada").await, Decided::Applied);
-    asleep_at(&sagas, id, "receipt").await;
-    stop([sagas]).await;
-}
-
-#[tokio::test]
 async fn fault_test_decides_each_wait_early_in_time_and_never() {
     let faults = || {
         Faults::new(&server_url())

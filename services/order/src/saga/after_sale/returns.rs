@@ -20,6 +20,8 @@ pub(crate) struct ReturnLines;
 
 impl Saga for ReturnLines {
     const NAME: &'static str = kind::RETURN_LINES;
+    // A new field is optional for the release before it, which must run these sagas during an upgrade.
+    const KEEPS_FIELDS: bool = false;
     const VERSION: u32 = kind::RETURN_VERSION;
     const LONG_WAITS: &'static [&'static str] = &[REFUND_PENDING];
     type Data = Returning;
