@@ -264,7 +264,7 @@ book: setup-build ## Build the manual and the libraries' rustdoc as a site, in t
 
 ## Benchmarks
 
-bench: setup ## Measure capacity, overload, outages and latency, in release [PEER=dbos or PROGRAM; BASE=COMMIT; SCENARIO=capacity,drain; ORDERS=3000; OLD_ORDERS=5000000; BACKLOG=1000000; ARGS="--seconds 24"] [SCENARIO=sdk: the SDK beside DBOS and durare; ARGS="--seconds 5 --rounds 3"] [SCENARIO=outbox: the relay beside a hand-written loop, and the inbox; ARGS="--events 20000 --shape one"]
+bench: setup ## Measure capacity, overload, outages and latency, in release [PEER=dbos or PROGRAM; BASE=COMMIT; SCENARIO=capacity,drain; ORDERS=3000; OLD_ORDERS=5000000; BACKLOG=1000000; ARGS="--seconds 24"] [SCENARIO=sdk: the SDK beside DBOS and durare; ARGS="--seconds 5 --rounds 3"] [SCENARIO=sleepers: the SDK's queued calls and waits] [SCENARIO=outbox: the relay beside a hand-written loop, and the inbox; ARGS="--events 20000 --shape one"]
 	@scripts/bench.sh scenarios $(ARGS)
 
 bench-base bench-dbos: setup-build

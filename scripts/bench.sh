@@ -30,7 +30,7 @@ cargo_for_libraries() {
 
 build_libraries() {
   $cargo build --package tercet-testbed
-  cargo_for_libraries build --release --features "$(grep -o sdk <<<"${SCENARIO:-}")"
+  cargo_for_libraries build --release --features "$(grep -qE 'sdk|sleepers' <<<"${SCENARIO:-}" && echo sdk)"
 }
 
 shop() {
@@ -46,7 +46,7 @@ shop() {
 scenarios() {
   local name of_shop='' of_libraries='' all=${SCENARIO:-all}
   for name in ${all//,/ }; do
-    case $name in sdk | outbox) of_libraries+=" $name" ;; *) of_shop+=" --scenario=$name" ;; esac
+    case $name in sdk | sleepers | outbox) of_libraries+=" $name" ;; *) of_shop+=" --scenario=$name" ;; esac
   done
   # The arguments are for the libraries' benchmark, if it runs.
   [ -n "$of_libraries" ] || { shop $of_shop "$@"; return; }

@@ -53,6 +53,9 @@ enum Scenario {
     /// A saga of three steps, beside DBOS and durare, and without an engine
     #[cfg(feature = "sdk")]
     Sdk,
+    /// Sagas that sleep in a queue, and waits that end together, on three replicas
+    #[cfg(feature = "sdk")]
+    Sleepers,
     /// Backlogs of the relay, beside a hand-written loop, and of the inbox
     Outbox,
 }
@@ -68,6 +71,10 @@ async fn run(options: &Options) -> Result {
         let result = match scenario {
             #[cfg(feature = "sdk")]
             Scenario::Sdk => Box::pin(sdk::compare(&mut postgres, options))
+                .await
+                .map_err(|why| why.to_string().into()),
+            #[cfg(feature = "sdk")]
+            Scenario::Sleepers => Box::pin(sdk::sleepers::measure(&mut postgres))
                 .await
                 .map_err(|why| why.to_string().into()),
             Scenario::Outbox => Box::pin(outbox::compare(&mut postgres, options)).await,

@@ -17,7 +17,8 @@ pub use error::Error;
 pub use forward::{admit_forward, admit_forward_all};
 pub use lock::lock_step;
 pub use outcome::{
-    DecidedCommand, Kept, KeptOutcome, keep_outcome, keep_outcomes, keep_outcomes_in,
+    DecidedCommand, Kept, KeptOutcome, admit_executed_in, keep_outcome, keep_outcomes,
+    keep_outcomes_in,
 };
 
 /// This SQL creates the table `command_guards`. Copy it into a migration of your service.

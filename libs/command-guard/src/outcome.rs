@@ -13,7 +13,7 @@ use sqlx::{PgConnection, types::Json};
 use tercet_statements::{Column, Results, Statement};
 use uuid::Uuid;
 
-use crate::{Direction, Error};
+use crate::{CommandKey, Direction, Error};
 
 /// The outcome event of a command. The guard keeps a full copy, because outbox rows are purged and guards are not.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -89,12 +89,7 @@ pub fn keep_outcomes_in(
         .iter()
         .map(|decided| Json(decided.outcome))
         .collect();
-    let outcome = match added_fields {
-        Some(fields) => {
-            &format!("jsonb_set(event, '{{payload}}', (event -> 'payload') || {fields})")
-        }
-        None => "event",
-    };
+    let outcome = with_fields(added_fields);
     // The LIMIT is only for the planner. It then expects one row instead of ten, and looks up each guard by the
     // index also in a plan that was made while the table was small.
     let part = format!(
@@ -116,6 +111,44 @@ pub fn keep_outcomes_in(
         commands: decisions.iter().map(command).collect(),
         ordinals: statement.select("ARRAY(SELECT ordinal FROM guards_decided)"),
     }
+}
+
+/// Adds the guard of a forward command to `statement`, together with its outcome if it has one.
+///
+/// Use it in place of [`admit_forward`](crate::admit_forward) for a command that has changed nothing but this
+/// transaction, and is probably new. If it is not, the check fails, and the rollback takes its effect back.
+pub fn admit_executed_in(
+    statement: &mut Statement,
+    command: &CommandKey,
+    outcome: Option<&KeptOutcome>,
+    added_fields: Option<&'static str>,
+) -> Kept {
+    let part = format!(
+        "guards_decided AS (
+             INSERT INTO command_guards (saga_id, step, direction, command_id, epoch, outcome)
+             SELECT $1, $2, 'FORWARD', $3, $4, {} FROM cast($5 AS jsonb) AS event
+              WHERE NOT EXISTS (SELECT FROM command_guards WHERE saga_id = $1 AND epoch > $4)
+                 ON CONFLICT DO NOTHING RETURNING 1::bigint AS ordinal
+         )",
+        with_fields(added_fields)
+    );
+    let part = statement
+        .with(&part)
+        .bind(command.saga_id)
+        .bind(&command.step);
+    part.bind(&command.command_id)
+        .bind(command.epoch)
+        .bind(outcome.map(Json));
+    Kept {
+        commands: vec![(command.saga_id, command.step.clone(), Direction::Forward)],
+        ordinals: statement.select("ARRAY(SELECT ordinal FROM guards_decided)"),
+    }
+}
+
+fn with_fields(added_fields: Option<&str>) -> String {
+    let added =
+        |fields| format!("jsonb_set(event, '{{payload}}', (event -> 'payload') || {fields})");
+    added_fields.map_or("event".to_owned(), added)
 }
 
 /// The outcomes that [`keep_outcomes_in`] has added to a statement. Check them after the statement has run.

@@ -97,8 +97,8 @@ impl OpenCommand {
         message
     }
 
-    /// `event` as the outcome of this command, without a message.
-    pub(crate) fn outcome(&self, event: Event) -> KeptOutcome {
+    /// Returns `event` as the outcome of this command, in the form in which its guard keeps it.
+    pub fn outcome(&self, event: Event) -> KeptOutcome {
         KeptOutcome {
             event_id: Uuid::now_v7(),
             event_type: event.name,

@@ -20,7 +20,7 @@ use sqlx::{PgConnection, PgPool, Postgres};
 use tercet_batching::{Batch, Batcher, Job, Limits, detached};
 use tercet_command_guard::{
     Admission, BackwardAdmission, CommandKey, DecidedCommand, Direction, Kept, KeptOutcome,
-    admit_backward_all, admit_forward_all, keep_outcomes_in,
+    admit_backward_all, admit_executed_in, admit_forward_all, keep_outcomes_in,
 };
 use tercet_outbox::{Appended, Enqueued, NewEvent, Wake, enqueue_in};
 use tercet_statements::{BatchPool, Statement};
@@ -62,6 +62,13 @@ impl Participant {
         }
     }
 
+    /// Sets how many connections batches may open beside the pool. The default is four.
+    #[must_use]
+    pub fn with_batch_connections(mut self, pool: &PgPool, connections: u32) -> Self {
+        self.pool = BatchPool::new(pool, connections);
+        self
+    }
+
     /// Sets how long a batch of several commands waits for a lock before each runs alone. The default is 50 ms.
     #[must_use]
     pub fn with_lock_timeout(mut self, lock_timeout: Duration) -> Self {
@@ -94,6 +101,7 @@ impl Participant {
             last_statement: Statement::new(),
             events: Vec::new(),
             outcomes: Vec::new(),
+            unguarded: None,
             after_commit: Vec::new(),
         }
     }
@@ -278,6 +286,8 @@ pub struct Transaction {
     events: Vec<NewEvent>,
     /// These outcomes are stored in their commands' guards at the commit.
     outcomes: Vec<(OpenCommand, KeptOutcome)>,
+    /// The guard of this command is inserted at the commit.
+    unguarded: Option<CommandKey>,
     after_commit: Vec<Box<dyn FnOnce() + Send>>,
 }
 
@@ -299,6 +309,12 @@ impl Transaction {
             .into_iter()
             .map(|decision| ack(decision.admission))
             .collect())
+    }
+
+    /// Admits the transaction's only command at the commit, with one write for its guard and its outcome. The commit
+    /// fails unless that forward command is new, so it must have no effect outside this transaction.
+    pub fn admit_at_commit(&mut self, key: CommandKey) {
+        self.unguarded = Some(key);
     }
 
     /// Returns the statement that stores the events, just before the commit. A write whose result is not needed saves a
@@ -374,7 +390,15 @@ impl Transaction {
             .then(|| enqueue_in(&mut statement, events))
             .transpose()?;
         let added_fields = enqueued.is_some().then_some(Enqueued::ADDED_FIELDS);
-        let kept = (!outcomes.is_empty()).then(|| keep(&mut statement, &outcomes, added_fields));
+        let kept = match &self.unguarded {
+            Some(key) => Some(admit_executed_in(
+                &mut statement,
+                key,
+                outcomes.first().map(|(_, outcome)| outcome),
+                added_fields,
+            )),
+            None => (!outcomes.is_empty()).then(|| keep(&mut statement, &outcomes, added_fields)),
+        };
         let results = statement.execute(self.conn()).await?;
         if let Some(kept) = kept {
             kept.check(&results)?;

@@ -28,7 +28,7 @@ use crate::{
     sender::Sender,
     tasks::Tasks,
     timers::{HandedOver, Timers},
-    transitions::{Outcomes, Transitions},
+    transitions::{Outcomes, Source, Transitions},
     watchers::Watchers,
 };
 
@@ -45,6 +45,7 @@ pub(crate) struct Parts {
     pub(crate) gate: Arc<Gate>,
     pub(crate) transitions: Arc<Transitions>,
     pub(crate) outcomes: Outcomes,
+    pub(crate) own_outcomes: Outcomes,
     pub(crate) sender: Arc<Sender>,
     pub(crate) timers: Arc<Timers>,
 }
@@ -72,7 +73,8 @@ impl Parts {
             settled: broadcast::Sender::new(SETTLED_MAX),
             watchers: Watchers::default(),
         });
-        let outcomes = Outcomes::new(Arc::clone(&transitions), tasks.clone());
+        let outcomes = Outcomes::new(Arc::clone(&transitions), tasks.clone(), Source::Messages);
+        let own_outcomes = Outcomes::new(Arc::clone(&transitions), tasks.clone(), Source::Handlers);
         let sender = Sender::new(
             &transitions,
             outcomes.clone(),
@@ -98,6 +100,7 @@ impl Parts {
             gate,
             transitions,
             outcomes,
+            own_outcomes,
             sender,
             timers,
         }

@@ -148,15 +148,29 @@ CREATE FUNCTION tercet_restored_at() RETURNS timestamptz STABLE LANGUAGE plpgsql
 END $$;
 -- For an operator who knows that no saga has gone on in the lost time. Returns how many it has released.
 CREATE FUNCTION tercet_release_restored() RETURNS bigint LANGUAGE sql SET search_path FROM CURRENT AS $$
-    WITH behind AS (SELECT id FROM sagas WHERE status = 'RUNNING' AND started_at <= tercet_restored_at() ORDER BY id FOR UPDATE),
+    WITH behind AS (SELECT id FROM sagas WHERE status = 'RUNNING'
+                       AND EXISTS (SELECT FROM saga_log WHERE (saga_id, entry, detail) = (id, 'RESUMED', 'RESTORED')) ORDER BY id FOR UPDATE),
     released AS (UPDATE sagas SET stuck_reason = nullif(stuck_reason, 'MAY_BE_BEHIND'), epoch = epoch + 1, version = version + 1,
                         next_action_at = now() FROM behind WHERE sagas.id = behind.id RETURNING sagas.*),
     lines AS (INSERT INTO saga_log (saga_id, entry, step, direction, detail) SELECT id, 'RESUMED', step, direction, 'CAUGHT_UP' FROM released)
     SELECT count(*) FROM released
 $$;";
 
+const ADMIT: &str = "-- Oldest program: schema 15
+-- Inserts the guard of a forward command with its outcome, and fails unless that command is new. A function keeps its plan.
+CREATE FUNCTION tercet_admit(hex text) RETURNS void LANGUAGE plpgsql SET enable_seqscan = off AS $$
+DECLARE it jsonb := convert_from(decode(hex, 'hex'), 'UTF8');
+BEGIN
+    INSERT INTO command_guards (saga_id, step, direction, command_id, epoch, outcome)
+    SELECT (it->>0)::uuid, it->>1, 'FORWARD', it->>2, (it->>3)::bigint, it->4
+     WHERE NOT EXISTS (SELECT FROM command_guards WHERE saga_id = (it->>0)::uuid AND epoch > (it->>3)::bigint);
+    IF NOT FOUND THEN
+        RAISE 'the saga has a higher epoch';
+    END IF;
+END $$;";
+
 /// Append only: the position is the version.
-pub(crate) const LIBRARIES: [&str; 18] = [
+pub(crate) const LIBRARIES: [&str; 19] = [
     tercet_outbox::SCHEMA,
     tercet_outbox::debezium::SCHEMA,
     tercet_inbox::INBOX_SCHEMA,
@@ -175,6 +189,7 @@ pub(crate) const LIBRARIES: [&str; 18] = [
     OLDEST_PROGRAM,
     QUEUED_CALLS,
     LINEAGE,
+    ADMIT,
 ];
 pub(crate) const FIRST_OWN_VERSION: i64 = 1001;
 

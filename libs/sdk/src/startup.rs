@@ -40,7 +40,7 @@ use crate::{
     error::Result,
     installation,
     orchestrator::{Orchestrator, Outcomes},
-    participant::{Commands, Host, Server, Systems},
+    participant::{Commands, Host, Named, Server, Systems},
     restore, retention,
     running::Running,
     service::Service,
@@ -51,8 +51,10 @@ use crate::{
 use tercet_saga_postgres::protocol::admin::SagaAdmin;
 
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(20);
-/// Beside the pool, for the sagas' transitions.
-const OUTCOME_CONNECTIONS: u32 = 2;
+/// Beside the pool, for the sagas' transitions. Their starts have one more.
+const OUTCOME_CONNECTIONS: u32 = 1;
+/// Beside those, if the commands of a handler share transactions.
+const BATCH_CONNECTIONS: u32 = 3;
 
 /// They apply if authentication is on.
 const ROLES: Methods = &[
@@ -125,7 +127,8 @@ async fn start(mut service: Service) -> Result<Running> {
     let replies_directly = has_sagas && !routes.remote.contains_key(config.name);
     let host = Host {
         board: startup.board(),
-        participant: Participant::new(pool.clone(), wake, topic),
+        participant: Participant::new(pool.clone(), wake, topic)
+            .with_batch_connections(&pool, service.batch_connections()),
         pool: pool.clone(),
         solo,
         tasks: TaskTracker::new(),
@@ -223,6 +226,11 @@ impl Service {
             }
             stop.cancelled().await;
         });
+    }
+
+    fn batch_connections(&self) -> u32 {
+        let mut handlers = self.parts().flat_map(|(_, part)| &part.commands);
+        1 + BATCH_CONNECTIONS * u32::from(handlers.any(Named::is_batched))
     }
 
     /// Whether it runs sagas without another service.

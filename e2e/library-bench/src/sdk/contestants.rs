@@ -16,8 +16,10 @@ use super::{
 };
 use crate::postgres::Postgres;
 
-/// With its six for batches, the SDK then has as many connections as DBOS: ten for checkpoints, and ten for steps.
-const POOL_SIZE: u32 = 14;
+/// With its two for batches, the SDK then has 20 connections, as the others have.
+const POOL_SIZE: u32 = 18;
+/// A handler that shares transactions or calls another system opens three more for batches.
+const POOL_SIZE_WITH_BATCHES: u32 = 15;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Contestant {
@@ -72,7 +74,13 @@ impl Contestants {
         let prefix = format!("{}-{}", postgres.prefix, work as u8);
         let config = |name, url: &str, brokers| {
             let mut config = Config::new(name, url, brokers);
-            (config.pool_size, config.topic_prefix) = (POOL_SIZE, prefix.clone());
+            let has_batches = work == Work::Outside || url == shared;
+            config.pool_size = if has_batches {
+                POOL_SIZE_WITH_BATCHES
+            } else {
+                POOL_SIZE
+            };
+            config.topic_prefix = prefix.clone();
             config
         };
         let local =

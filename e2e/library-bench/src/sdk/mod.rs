@@ -2,6 +2,7 @@
 
 mod contestants;
 mod durare;
+pub(crate) mod sleepers;
 mod table;
 mod wal;
 mod work;

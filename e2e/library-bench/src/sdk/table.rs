@@ -1,4 +1,4 @@
-//! The medians of the rounds, beside DBOS and the project's targets.
+//! The medians of the rounds, beside a peer and the project's targets.
 
 use std::collections::BTreeMap;
 
@@ -16,15 +16,15 @@ const HEADINGS: [&str; 7] = [
 ];
 pub(super) const LEGEND: &str = "\
 Figures are medians of the rounds. COMMITS are those that write, per saga.
-RATIO is to DBOS: of the p50 for one caller, otherwise of the sagas per second.";
+RATIO is to durare, or to DBOS where durare does not run: of the p50 for one caller, otherwise of the sagas per second.";
 
-/// Limits of the ratio to DBOS, by the number of callers: an upper one for one caller, otherwise a lower one.
+/// Limits of the ratio to the peer, by the number of callers: an upper one for one caller, otherwise a lower one.
 const TARGETS: [(usize, Contestant, f64); 5] = [
     (1, Contestant::Local, 1.3),
     (32, Contestant::Local, 1.0),
     (128, Contestant::Local, 1.0),
-    (32, Contestant::Shared, 1.9),
-    (128, Contestant::Shared, 2.0),
+    (32, Contestant::Shared, 1.3),
+    (128, Contestant::Shared, 1.3),
 ];
 
 pub(super) struct Figures {
@@ -55,12 +55,18 @@ impl Table {
     }
 
     fn row(&self, callers: usize, contestant: Contestant) -> [String; 7] {
-        let [own, dbos] = [contestant, Contestant::Dbos].map(|it| self.medians(callers, it));
+        let has_durare = self.0.contains_key(&(callers, Contestant::Durare));
+        let peer = if has_durare {
+            Contestant::Durare
+        } else {
+            Contestant::Dbos
+        };
+        let [own, peer] = [contestant, peer].map(|it| self.medians(callers, it));
         let is_alone = callers == 1;
         let ratio = if is_alone {
-            own.p50_ms / dbos.p50_ms
+            own.p50_ms / peer.p50_ms
         } else {
-            own.per_second / dbos.per_second
+            own.per_second / peer.per_second
         };
         let target = TARGETS
             .iter()

@@ -58,6 +58,11 @@ pub trait Batch: Send + Sync + 'static {
         0
     }
 
+    /// Whether a batch waits under load for more items. That helps only if they come from an earlier batch, in groups.
+    fn gathers(&self) -> bool {
+        true
+    }
+
     /// Runs all of `jobs`, usually in one transaction, and returns one output for each, in their order. After an
     /// error none of them may have taken effect: each is run again, in a batch of its own.
     fn run(
@@ -189,7 +194,7 @@ impl<B: Batch> Shared<B> {
 
     async fn run_batches(self: Arc<Self>) {
         loop {
-            while self.should_wait() {
+            while self.batch.gathers() && self.should_wait() {
                 sleep(TICK).await;
             }
             let batch = self.state().queue.next(self.limits);

@@ -21,7 +21,7 @@ use crate::{
     parts::Parts,
     registry::{AfterCommit, Registry},
     store::{self, Asking, KeptDecision},
-    transitions::Transitions,
+    transitions::{Outcomes, Transitions},
     watchers::Watch,
 };
 
@@ -203,10 +203,21 @@ impl<S, P> Engine<S, P> {
     /// Try again after a [transient](Error::is_transient) error. An outcome that is [`Error::Unreadable`] can never be
     /// delivered.
     pub async fn outcome(&self, outcome: OutcomeEvent) -> Result<Delivery, Error> {
+        self.deliver(&self.parts.outcomes, outcome).await
+    }
+
+    /// Delivers an outcome as [`outcome`](Self::outcome) does, but without an inbox row. This is for `tercet-sdk`, whose
+    /// handlers in this process pass each outcome once, and wait for it at a shutdown.
+    #[doc(hidden)]
+    pub async fn own_outcome(&self, outcome: OutcomeEvent) -> Result<Delivery, Error> {
+        self.deliver(&self.parts.own_outcomes, outcome).await
+    }
+
+    async fn deliver(&self, outcomes: &Outcomes, outcome: OutcomeEvent) -> Result<Delivery, Error> {
         self.parts.gate.window().event_arrived(Instant::now());
         let saga_id = outcome.saga_id;
         let command_id = outcome.command_id.clone();
-        let delivery = self.parts.outcomes.submit(outcome).await?;
+        let delivery = outcomes.submit(outcome).await?;
         if matches!(delivery, Delivery::OtherSteps | Delivery::Unrunnable) {
             let parts = Arc::clone(&self.parts);
             let hand_over = async move { parts.timers.hand_over(saga_id, command_id).await };

@@ -11,7 +11,7 @@ mod transaction;
 pub(crate) use advance::{Queued, Transitions};
 pub(crate) use answers::Answers;
 pub(crate) use intervene::{Operation, intervene};
-pub(crate) use outcomes::Outcomes;
+pub(crate) use outcomes::{Outcomes, Source};
 pub use start::NewSaga;
 pub(crate) use start::Started;
 pub(crate) use transaction::{Sharing, Tx};

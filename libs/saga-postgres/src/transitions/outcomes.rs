@@ -45,11 +45,25 @@ pub(crate) struct Outcomes {
 struct Deliver {
     transitions: Arc<Transitions>,
     tasks: Tasks,
+    source: Source,
+}
+
+/// Where outcomes come from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Source {
+    /// Events and acks, which come in groups and may come again.
+    Messages,
+    /// Handlers in this process, one at a time and once. They need no inbox.
+    Handlers,
 }
 
 impl Outcomes {
-    pub(crate) fn new(transitions: Arc<Transitions>, tasks: Tasks) -> Self {
-        let deliver = Deliver { transitions, tasks };
+    pub(crate) fn new(transitions: Arc<Transitions>, tasks: Tasks, source: Source) -> Self {
+        let deliver = Deliver {
+            transitions,
+            tasks,
+            source,
+        };
         let batcher = Batcher::new(deliver.clone(), Limits::default());
         Self { batcher, deliver }
     }
@@ -117,6 +131,10 @@ impl Batch for Deliver {
     /// Keeps two outcomes of one saga out of the same batch, because the second may depend on the first.
     fn key(&self, outcome: &Self::Item) -> Uuid {
         outcome.saga_id
+    }
+
+    fn gathers(&self) -> bool {
+        self.source == Source::Messages
     }
 
     fn bytes(&self, outcome: &Self::Item) -> usize {
@@ -189,7 +207,11 @@ impl Deliver {
         let (events, sagas): (Vec<Uuid>, Vec<Uuid>) = ids.unzip();
         let mut inputs = Vec::new();
         let mut commands = Vec::new();
-        for row in store::record_and_lock(conn, &events, &sagas).await? {
+        let rows = match self.source {
+            Source::Messages => store::record_and_lock(conn, &events, &sagas).await?,
+            Source::Handlers => store::lock(conn, &sagas, store::IfLocked::Wait).await?,
+        };
+        for row in rows {
             let saga_id = row.saga.saga_id;
             let Job { item, span } = outcomes.get(&saga_id).ok_or(Error::Unknown { saga_id })?;
             let command_id = item.command_id.clone();

@@ -53,8 +53,9 @@ impl Commands {
                 state: state.clone(),
                 system: systems.of(named),
             };
-            let is_batched = named.shares_transactions || named.outside.is_some();
-            let batcher = is_batched.then(|| Batcher::new(executor.clone(), LIMITS));
+            let batcher = named
+                .is_batched()
+                .then(|| Batcher::new(executor.clone(), LIMITS));
             let entry = Entry {
                 executor,
                 batcher,

@@ -1,4 +1,8 @@
 //! The transaction of a command. A handler that has only the database runs inside it.
+//!
+//! Usually the guard comes first, and says whether the handler may run. But a command's first send is almost always
+//! new. So its handler runs first, and the guard is written once, with the outcome. If a repeat or the undo was faster,
+//! that write fails, the effect is rolled back, and the command runs again in the usual order.
 
 use std::sync::Arc;
 
@@ -6,13 +10,13 @@ use serde_json::Value;
 use sqlx::PgConnection;
 use tercet_batching::{Batch, Job};
 use tercet_participant::{Ack, Direction, Transaction, lock_step};
-use tercet_statements::solo::{Backend, Turn};
+use tercet_statements::solo::{Backend, Interrupted, Lock, Turn};
 use tracing::Instrument as _;
 use uuid::Uuid;
 
 use super::{
     handler::{Named, OutsideCall, State},
-    host::{Answer, Host, Route},
+    host::{Answer, Host, Lent, Route},
     request::{Follows, NoAck, Request, Response},
     rules::Next,
     store,
@@ -66,20 +70,39 @@ impl Batch for Executor {
             let acks = admit.await;
             return tx.commit(CRASH_POINT, acks).await;
         }
-        let work = |tx, turn| async move {
-            let mut tx = self.host.participant.adopt(tx);
-            let acks = self.execute(&mut tx, &turn, jobs).await;
-            if acks.is_err() {
-                self.host.solo.settings().abandon(tx.conn()).await;
+        let only = match jobs {
+            [job] => Some(&job.item),
+            _ => None,
+        };
+        let work = |tx, turn: Turn| async move {
+            let tx = self.host.participant.adopt(tx);
+            match (self.execute_and_commit(tx, &turn, jobs).await, only) {
+                (Err(error), Some(request))
+                    if turn.lent.is_some() && !store::is_new(&self.host.pool, request).await? =>
+                {
+                    Err(Interrupted::Conflict(error.to_string()).into())
+                }
+                (acks, _) => acks,
             }
-            tx.commit(CRASH_POINT, acks).await
         };
         // A batch that fails is retried by its batcher, one command at a time.
+        let is_retried = |error: &Error| only.is_some() && error.is_conflict();
+        let (lock, is_first) = (
+            only.map(step_lock),
+            only.is_some_and(|request| request.is_first),
+        );
         self.host
             .solo
-            .run(work, |error: &Error| jobs.len() == 1 && error.is_conflict())
+            .run_locked(lock, is_first, work, is_retried)
             .await
     }
+}
+
+/// Without a guard, only this makes a repeat or an undo on another replica wait for a running handler.
+fn step_lock(request: &Request) -> Lock {
+    let hash = Uuid::new_v5(&request.key.saga_id, request.key.step.as_bytes());
+    let (high, middle, low, _) = hash.as_fields();
+    Lock([high, u32::from(middle) << 16 | u32::from(low)])
 }
 
 impl Executor {
@@ -92,13 +115,50 @@ impl Executor {
             .collect())
     }
 
+    async fn execute_and_commit(
+        &self,
+        mut tx: Transaction,
+        turn: &Turn,
+        jobs: &[Job<Request>],
+    ) -> Result<Vec<Admitted>> {
+        let acks = match self.execute(&mut tx, turn, jobs).await {
+            Ok((acks, Some((lent, answers)))) => {
+                if let (Some(backend), [job], [only]) = (turn.lent, jobs, &*answers)
+                    && only.route == Route::AfterCommit
+                {
+                    return self
+                        .host
+                        .commit_first(tx, backend, &job.item.key, only)
+                        .await
+                        .map(|()| acks);
+                }
+                self.host
+                    .take_back_and_reply(&mut tx, lent, answers)
+                    .await
+                    .map(|()| acks)
+            }
+            executed => executed.map(|(acks, _)| acks),
+        };
+        if acks.is_err() {
+            self.host.solo.settings().abandon(tx.conn()).await;
+        }
+        tx.commit(CRASH_POINT, acks).await
+    }
+
+    /// Admits the commands, and returns the answers of those that were due.
     async fn execute(
         &self,
         tx: &mut Transaction,
         turn: &Turn,
         jobs: &[Job<Request>],
-    ) -> Result<Vec<Admitted>> {
-        let acks = self.admit(tx, jobs).await?;
+    ) -> Result<(Vec<Admitted>, Option<(Lent, Vec<Answer>)>)> {
+        let acks = match (jobs, turn.lent) {
+            ([job], Some(_)) => {
+                tx.admit_at_commit(job.item.key.clone());
+                vec![Ok(Response::Ack(Ack::Accepted))]
+            }
+            _ => self.admit(tx, jobs).await?,
+        };
         let (mut answers, mut due) = (Vec::new(), Vec::new());
         for (job, ack) in jobs.iter().zip(&acks) {
             match self.next(tx.conn(), turn, &job.item, ack).await? {
@@ -108,7 +168,7 @@ impl Executor {
             }
         }
         if answers.is_empty() && due.is_empty() {
-            return Ok(acks);
+            return Ok((acks, None));
         }
         if let [job] = jobs
             && turn.is_retry
@@ -118,7 +178,10 @@ impl Executor {
             // The saga's timer would change its row during every try of a slow handler.
             store::lock_saga(tx.conn(), job.item.key.saga_id).await?;
         }
-        let lent = self.host.lend(tx.conn(), jobs.len()).await?;
+        let lent = match turn.lent {
+            Some(backend) => Lent::from_start(backend, self.host.solo.settings()),
+            None => self.host.lend(tx.conn(), jobs.len()).await?,
+        };
         self.run_handlers(tx.conn(), lent.backend, due, &mut answers)
             .await?;
         // Under load, the sagas' own rows cost far less in the engine's batches, and cause no conflicts there.
@@ -131,8 +194,7 @@ impl Executor {
         {
             only.route = Route::AfterCommit;
         }
-        self.host.take_back_and_reply(tx, lent, answers).await?;
-        Ok(acks)
+        Ok((acks, Some((lent, answers))))
     }
 
     /// What to do with a command, and the result of its step.

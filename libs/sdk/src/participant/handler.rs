@@ -176,6 +176,11 @@ pub(crate) struct Named {
 }
 
 impl Named {
+    /// Returns whether concurrent commands share a transaction.
+    pub(crate) fn is_batched(&self) -> bool {
+        self.shares_transactions || self.outside.is_some()
+    }
+
     pub(super) async fn call(
         &self,
         db: Option<&mut PgConnection>,

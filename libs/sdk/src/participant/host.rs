@@ -3,14 +3,18 @@
 //! A reply to a saga that this process runs moves that saga directly. Any other reply is an event in the outbox. Either
 //! way the guard keeps a copy, so a saga in flight can change from one way to the other.
 
+use std::borrow::Cow;
+
 use futures::future::BoxFuture;
+use serde_json::json;
 use sqlx::{PgConnection, PgPool};
 use tercet_batching::Job;
+use tercet_crash_point::durable;
 use tercet_error_chain::chain;
-use tercet_participant::{Direction, Event, OpenCommand, Participant, Transaction};
+use tercet_participant::{CommandKey, Direction, Event, OpenCommand, Participant, Transaction};
 use tercet_saga_postgres::{Engine, OutcomeEvent};
-use tercet_statements::solo::{Backend, Solo};
-use tercet_work::{Board, call_failed, wrote};
+use tercet_statements::solo::{Backend, Settings, Solo};
+use tercet_work::{Board, call_failed, sqlstate, wrote};
 use tokio_util::task::TaskTracker;
 use tracing::{Instrument as _, Span};
 use uuid::Uuid;
@@ -27,6 +31,7 @@ use crate::{
 
 /// PostgreSQL's answer to every statement after one that has failed.
 const IN_FAILED_TRANSACTION: &str = "25P02";
+const IGNORED_FAILURE: &str = "it has ignored a failed statement; return that error, or refuse";
 /// Of a record, for its key and its headers.
 const HEADER_BYTES: usize = 10_000;
 
@@ -46,10 +51,23 @@ pub(crate) struct Host {
 }
 
 /// A transaction that the author's code has.
-#[derive(Clone, Copy)]
 pub(super) struct Lent {
     pub(super) backend: Backend,
-    commands: usize,
+    /// Ends what the code has done, and keeps it.
+    release: &'static str,
+    /// Takes it back after a failed statement, so that a refusal can still be stored. A batch cannot do that.
+    roll_back: Option<Cow<'static, str>>,
+}
+
+impl Lent {
+    /// For code that has had the transaction from its start. It needs no savepoint.
+    pub(super) fn from_start(backend: Backend, settings: &Settings) -> Self {
+        Self {
+            backend,
+            release: "",
+            roll_back: Some(settings.start_again().into()),
+        }
+    }
 }
 
 /// How a reply reaches its saga.
@@ -172,14 +190,19 @@ impl Host {
     /// Before the author's code gets the transaction of so many commands. In a batch, a savepoint for each would double
     /// the round trips. If a statement fails there, so does the batch, and each command runs again alone.
     pub(super) async fn lend(&self, conn: &mut PgConnection, commands: usize) -> Result<Lent> {
-        let then = if commands == 1 {
-            "SAVEPOINT tercet_handler"
-        } else {
-            "SET LOCAL lock_timeout = 50"
+        let (then, release, roll_back) = match commands {
+            1 => (
+                "SAVEPOINT tercet_handler",
+                "RELEASE tercet_handler",
+                Some("ROLLBACK TO tercet_handler; RELEASE tercet_handler".into()),
+            ),
+            _ => ("SET LOCAL lock_timeout = 50", "", None),
         };
+        let backend = self.solo.settings().lend(conn, then).await?;
         Ok(Lent {
-            backend: self.solo.settings().lend(conn, then).await?,
-            commands,
+            backend,
+            release,
+            roll_back,
         })
     }
 
@@ -187,40 +210,33 @@ impl Host {
     pub(super) async fn take_back_and_reply(
         &self,
         tx: &mut Transaction,
-        Lent { backend, commands }: Lent,
+        Lent {
+            backend,
+            release,
+            roll_back,
+        }: Lent,
         answers: Vec<Answer>,
     ) -> Result {
         let continues = self.engine.is_some() && answers.iter().any(|it| it.may_cause_local_step);
-        let release = if commands == 1 {
-            "RELEASE tercet_handler"
-        } else {
-            ""
+        let settings = self.solo.settings();
+        let take_back = async |conn: &mut PgConnection, first: &str| match continues {
+            true => settings.suspend(conn, first).await,
+            false => settings.reset(conn, first).await,
         };
         match self
             .solo
-            .watch_statement(backend, self.take_back(tx.conn(), release, continues))
+            .watch_statement(backend, take_back(tx.conn(), release))
             .await
         {
-            // A failed statement, such as an insert that meets a unique constraint, aborts a transaction. The savepoint
-            // lets a refusal be stored all the same.
+            // A failed statement, such as an insert that meets a unique constraint, aborts a transaction.
             Err(sqlx::Error::Database(error))
                 if error.code().as_deref() == Some(IN_FAILED_TRANSACTION) =>
             {
-                if commands > 1
-                    || !answers
-                        .iter()
-                        .all(|it| matches!(it.reply, Reply::Refused(_)))
-                {
-                    return Err(
-                        "it has ignored a failed statement; return that error, or refuse".into(),
-                    );
-                }
-                self.take_back(
-                    tx.conn(),
-                    "ROLLBACK TO tercet_handler; RELEASE tercet_handler",
-                    continues,
-                )
-                .await?;
+                let is_refused = answers
+                    .iter()
+                    .all(|it| matches!(it.reply, Reply::Refused(_)));
+                let roll_back = roll_back.filter(|_| is_refused).ok_or(IGNORED_FAILURE)?;
+                take_back(tx.conn(), &roll_back).await?;
             }
             released => released.map_err(|it| of_author(&it.into()))?,
         }
@@ -235,17 +251,44 @@ impl Host {
         Ok(())
     }
 
-    async fn take_back(
+    /// Ends the transaction of a first send whose saga moves afterwards, in one round trip instead of three. That takes
+    /// SQL without parameters, so the values are written in hexadecimal.
+    pub(super) async fn commit_first(
         &self,
-        conn: &mut PgConnection,
-        first: &str,
-        continues: bool,
-    ) -> sqlx::Result<()> {
-        if continues {
-            self.solo.settings().suspend(conn, first).await
-        } else {
-            self.solo.settings().reset(conn, first).await
+        mut tx: Transaction,
+        backend: Backend,
+        key: &CommandKey,
+        answer: &Answer,
+    ) -> Result {
+        let values = json!([
+            key.saga_id,
+            key.step,
+            key.command_id,
+            key.epoch,
+            answer.command.outcome(answer.event())
+        ]);
+        let admit = format!("tercet_admit('{}')", hex::encode(values.to_string()));
+        let commit = self.solo.settings().reset_and_commit(tx.conn(), &admit);
+        if let Err(error) = durable(
+            "participant.execute",
+            self.solo.watch_statement(backend, commit),
+        )
+        .await
+        {
+            self.solo.settings().abandon(tx.conn()).await;
+            return Err(match sqlstate(&error).as_deref() {
+                Some(IN_FAILED_TRANSACTION) => IGNORED_FAILURE.into(),
+                Some(code) if matches!(code.get(..2), Some("22" | "23" | "40" | "P0")) => {
+                    of_author(&error.into())
+                }
+                _ => error.into(),
+            });
         }
+        if let Some(engine) = self.engine.clone() {
+            let (outcome, span) = answer.outcome();
+            self.tasks.spawn(deliver(engine, outcome).instrument(span));
+        }
+        Ok(())
     }
 
     /// Adds replies to different sagas to the transaction.
@@ -352,7 +395,7 @@ impl Host {
 }
 
 async fn deliver(engine: Engine, outcome: OutcomeEvent) {
-    if let Err(error) = engine.outcome(outcome).await {
+    if let Err(error) = engine.own_outcome(outcome).await {
         tracing::warn!(
             error = chain(&error),
             "command outcome not saved, will retry"

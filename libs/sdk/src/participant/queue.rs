@@ -83,6 +83,7 @@ impl QueuedCall {
             subject_id: stored.subject_id,
             payload: stored.payload,
             follows: stored.follows,
+            is_first: false,
             begin_by: time_left.and_then(|left| Instant::now().checked_add(seconds(left))),
         };
         Ok(Self {

@@ -32,6 +32,8 @@ pub(crate) struct Request {
     /// As JSON.
     pub(crate) payload: String,
     pub(crate) follows: Follows,
+    /// It is known to be the first send of a forward command.
+    pub(crate) is_first: bool,
     /// No first outside call begins after this time.
     pub(crate) begin_by: Option<Instant>,
 }

@@ -76,6 +76,7 @@ impl ParticipantService for Server {
             subject_id,
             payload,
             follows: Follows::Unknown,
+            is_first: false,
             begin_by: within
                 .and_then(|millis| Instant::now().checked_add(Duration::from_millis(millis))),
         };

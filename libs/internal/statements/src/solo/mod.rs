@@ -24,7 +24,7 @@ use tokio::{
 };
 
 use self::permits::{Demand, Permit, Permits};
-pub use self::settings::{Backend, Isolation, Settings};
+pub use self::settings::{Backend, Isolation, Lock, Settings};
 
 /// How often slow code is checked for a lock, while others wait for a connection.
 const CHECK_EVERY: Duration = Duration::from_millis(50);
@@ -103,6 +103,8 @@ pub struct Turn {
     pub is_retry: bool,
     /// All its statements have one snapshot, so none sees the commit that it has waited for.
     pub has_one_snapshot: bool,
+    /// Its backend, if it has begun with the application's settings.
+    pub lent: Option<Backend>,
     _permit: Arc<Permit>,
 }
 
@@ -175,6 +177,18 @@ impl Solo {
         work: impl Fn(Transaction<'static, Postgres>, Turn) -> F,
         is_retried: impl Fn(&E) -> bool,
     ) -> Result<T, E> {
+        self.run_locked(None, false, work, is_retried).await
+    }
+
+    /// [`run`](Self::run) in transactions that take `lock` first. If `lends`, the first try begins with the application's
+    /// settings, which saves a round trip.
+    pub async fn run_locked<T, E: From<sqlx::Error>, F: Future<Output = Result<T, E>>>(
+        &self,
+        lock: Option<Lock>,
+        lends: bool,
+        work: impl Fn(Transaction<'static, Postgres>, Turn) -> F,
+        is_retried: impl Fn(&E) -> bool,
+    ) -> Result<T, E> {
         let (mut first, limit) = (None, self.options.timeout);
         let (mut pause, mut conflict) = (Duration::ZERO, None);
         loop {
@@ -184,15 +198,25 @@ impl Solo {
                 Err(error) => return Err(conflict.unwrap_or_else(|| error.into())),
             };
             let (began, isolation) = (Instant::now(), *self.options.isolation.borrow());
-            let begin = Some(self.settings.begin(isolation).into_sql_str());
-            let tx = Transaction::begin(crate::acquire(&self.pool).await?, begin).await?;
+            let lent = lock
+                .filter(|_| lends && conflict.is_none())
+                .map(Backend::Holder);
+            let begin = Some(
+                self.settings
+                    .begin(isolation, lock, lent.is_some())
+                    .into_sql_str(),
+            );
+            let tx = Transaction::begin(crate::acquire(&self.pool).await?, begin).await;
             let turn = Turn {
                 is_retry: conflict.is_some(),
                 has_one_snapshot: isolation != Isolation::ReadCommitted,
+                lent,
                 _permit: Arc::clone(&permit),
             };
+            // The wait for `lock` can fail too.
+            let work = async { work(tx?, turn).await };
             match IS_FIRST_OF_KIND
-                .scope(permit.is_first_of_kind, Box::pin(work(tx, turn)))
+                .scope(permit.is_first_of_kind, Box::pin(work))
                 .await
             {
                 Err(error)
@@ -256,7 +280,7 @@ impl Solo {
         // Only the role that has logged in may cancel. If that fails, the rollback waits for the statement's end.
         let cancel = format!(
             "SET LOCAL ROLE NONE; SELECT pg_cancel_backend({})",
-            backend.0
+            backend.pid()
         );
         let _ = self.pool.execute(AssertSqlSafe(cancel)).await;
         Err(why)
@@ -274,7 +298,7 @@ impl Solo {
     }
 
     /// Returns when the session has waited for a lock for longer than it has worked, and its connection is wanted.
-    async fn blocks_others(&self, Backend(pid): Backend) {
+    async fn blocks_others(&self, backend: Backend) {
         let (began, mut worked) = (Instant::now(), CHECK_EVERY);
         loop {
             sleep(CHECK_EVERY).await;
@@ -283,11 +307,11 @@ impl Solo {
                 Ok(Demand::Retries) if began.elapsed() > WAIT_BESIDE_RETRIES => {}
                 _ => continue,
             }
-            let is_blocked = sqlx::query_scalar("SELECT pg_blocking_pids($1) <> '{}'").bind(pid);
-            if !Box::pin(is_blocked.fetch_one(&self.pool))
-                .await
-                .unwrap_or(false)
-            {
+            let is_blocked = format!("SELECT WHERE pg_blocking_pids({}) <> '{{}}'", backend.pid());
+            if !matches!(
+                self.pool.fetch_optional(AssertSqlSafe(is_blocked)).await,
+                Ok(Some(_))
+            ) {
                 worked = began.elapsed();
             } else if began.elapsed() > worked * 2 {
                 return;

@@ -56,13 +56,36 @@ impl Isolation {
 
 /// The server's process for a transaction.
 #[derive(Clone, Copy, Debug)]
-pub struct Backend(pub(super) i32);
+pub enum Backend {
+    /// The process with this id.
+    Pid(i32),
+    /// The process that has this advisory lock. sqlx returns no row from `BEGIN`, so its id would cost a round trip.
+    Holder(Lock),
+}
+
+/// The key of an advisory lock that lasts for a transaction.
+#[derive(Clone, Copy, Debug)]
+pub struct Lock(pub [u32; 2]);
+
+impl Backend {
+    /// Returns an SQL expression for its id.
+    pub(super) fn pid(self) -> String {
+        match self {
+            Self::Pid(pid) => pid.to_string(),
+            Self::Holder(Lock([class, object])) => format!(
+                "(SELECT pid FROM pg_locks JOIN pg_database ON oid = database WHERE datname = current_database()
+                     AND (locktype, classid, objid, objsubid, granted) = ('advisory', {class}, {object}, 2, true))"
+            ),
+        }
+    }
+}
 
 /// Where a method takes SQL, that shares its round trip. It may be empty, and must never contain input.
 #[derive(Debug)]
 pub struct Settings {
     planner: String,
     application: String,
+    defaults: String,
     append_path: String,
     suspend: String,
     resume: String,
@@ -75,7 +98,7 @@ impl Settings {
             sqlx::query_as(SESSION).fetch_one(pool).await?;
         let defaults = format!("RESET ALL{}", of_pooler.unwrap_or_default());
 
-        let mut application = defaults.clone();
+        let mut application = String::new();
         if let Some(path) = &options.search_path {
             let _ = write!(application, "; SET LOCAL search_path = {path}");
         }
@@ -119,6 +142,7 @@ impl Settings {
         let planner = planner.join("; ");
         Ok(Self {
             application,
+            defaults: defaults.clone(),
             append_path: format!(
                 "SELECT set_config('search_path', concat_ws(', ', nullif(current_setting('search_path'), ''), {path}), true)"
             ),
@@ -129,24 +153,50 @@ impl Settings {
             ),
             reset: format!(
                 "SET CONSTRAINTS ALL IMMEDIATE; RESET SESSION AUTHORIZATION; SET role = {role}; {defaults}; \
-                 CLOSE ALL; DISCARD TEMP; SELECT pg_advisory_unlock_all(); {planner}"
+                 CLOSE ALL; DISCARD TEMP; SELECT pg_advisory_unlock_all()"
             ),
             planner,
         })
     }
 
-    /// Until the application's code runs, a retry costs less than the wait for a lock.
-    pub(super) fn begin(&self, isolation: Isolation) -> AssertSqlSafe<String> {
-        let (level, planner) = (isolation.name(), &self.planner);
-        AssertSqlSafe(format!(
-            "BEGIN ISOLATION LEVEL {level}; {planner}; SET LOCAL lock_timeout = 100"
-        ))
+    /// With `is_lent`, the transaction has the application's settings from its start. Otherwise it has the libraries',
+    /// and a retry costs less than the wait for a lock.
+    pub(super) fn begin(
+        &self,
+        isolation: Isolation,
+        lock: Option<Lock>,
+        is_lent: bool,
+    ) -> AssertSqlSafe<String> {
+        let mut sql = format!("BEGIN ISOLATION LEVEL {}", isolation.name());
+        let _ = match is_lent {
+            true => write!(sql, "{}", self.application),
+            false => write!(sql, "; {}; SET LOCAL lock_timeout = 100", self.planner),
+        };
+        if let Some(Lock(key)) = lock {
+            let [class, object] = key.map(u32::cast_signed);
+            let _ = write!(sql, "; SELECT pg_advisory_xact_lock({class}, {object})");
+        }
+        AssertSqlSafe(sql)
     }
 
     /// Changes to the application's default settings, and runs `then`.
     pub async fn lend(&self, conn: &mut PgConnection, then: &str) -> sqlx::Result<Backend> {
-        let backend = backend(conn, &[&self.application, then, "SELECT pg_backend_pid()"]).await?;
+        let backend = backend(
+            conn,
+            &[
+                &self.defaults,
+                &self.application,
+                then,
+                "SELECT pg_backend_pid()",
+            ],
+        )
+        .await?;
         backend.ok_or(sqlx::Error::RowNotFound)
+    }
+
+    /// Returns the SQL that takes back all of a transaction that has begun with the application's settings.
+    pub fn start_again(&self) -> String {
+        format!("ROLLBACK AND CHAIN{}", self.application)
     }
 
     /// Runs `first`, and changes to the libraries' settings until [`resume`](Self::resume).
@@ -175,7 +225,17 @@ impl Settings {
 
     /// Runs `first` and the application's deferred triggers. Then removes all that its code has left in the session.
     pub async fn reset(&self, conn: &mut PgConnection, first: &str) -> sqlx::Result<()> {
-        run(conn, &[first, &self.reset]).await
+        run(conn, &[first, &self.reset, &self.planner]).await
+    }
+
+    /// Does what [`reset`](Self::reset) does, evaluates the expression `last`, and commits, all in one round trip. The
+    /// connection is then in a new transaction: drop that.
+    pub async fn reset_and_commit(&self, conn: &mut PgConnection, last: &str) -> sqlx::Result<()> {
+        run(
+            conn,
+            &[&format!("{}, {last}", self.reset), "COMMIT AND CHAIN"],
+        )
+        .await
     }
 
     /// [`resume`](Self::resume) and [`reset`](Self::reset).
@@ -202,6 +262,6 @@ async fn run(conn: &mut PgConnection, sql: &[&str]) -> sqlx::Result<()> {
 async fn backend(conn: &mut PgConnection, sql: &[&str]) -> sqlx::Result<Option<Backend>> {
     let rows = conn.fetch_all(AssertSqlSafe(sql.join("; "))).await?;
     rows.last()
-        .map(|row| row.try_get(0).map(Backend))
+        .map(|row| row.try_get(0).map(Backend::Pid))
         .transpose()
 }

@@ -124,6 +124,8 @@ async fn on_each_transport<S: Payable>(test: impl AsyncFn(&Bank, &Running)) {
         for service in services {
             service.stop().await.unwrap();
         }
+        // Dropping a database blocks the thread, and with it the other transports.
+        markets
     };
     join_all([None, Some(kafka::brokers()), Some(String::new())].map(run)).await;
 }
