@@ -57,7 +57,7 @@ impl Parts {
         options: EngineOptions,
         batch_connections: u32,
         paused_subjects: Option<&'static str>,
-        restore_check: &'static str,
+        restore_check: Option<&'static str>,
         solo: Option<Solo>,
     ) -> Self {
         let tasks = Tasks::new(&pool, options.answer_timeout);

@@ -197,6 +197,9 @@ impl<S: Saga> Outstanding<'_, S> {
         } else {
             // An undo, or a step after the pivot, has one outcome: done. For any other an operator must act,
             // and the command stays outstanding.
+            if self.next.is_queued() {
+                self.next.instance.waiting_reason = None;
+            }
             self.next.flag_stuck(&failure.reason, &failure.message);
         }
     }

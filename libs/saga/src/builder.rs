@@ -310,7 +310,9 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
             direction,
             epoch: self.instance.epoch,
             again,
-            begin_by: self.saga_deadline().filter(|_| step.class == Class::Pivot),
+            begin_by: self
+                .saga_deadline()
+                .filter(|_| step.class != Class::Retriable),
             command,
         }));
         true

@@ -60,7 +60,7 @@ pub struct SendCommand<C> {
     pub epoch: i64,
     /// Whether the command was sent before, according to this saga's state.
     pub again: bool,
-    /// For the pivot, this is the saga's [deadline](Saga::DEADLINE). A participant that has not begun the work by then
+    /// Up to the pivot, this is the saga's [deadline](Saga::DEADLINE). A participant that has not begun the work by then
     /// may refuse it.
     pub begin_by: Option<OffsetDateTime>,
     /// The command to send.

@@ -91,7 +91,7 @@ pub(crate) async fn store(
         .map(drop)
 }
 
-/// Deletes the arguments of a step that its participant rejects, so that a release can correct them.
+/// Deletes the arguments of a step that has only run with those of a later release.
 pub(crate) async fn forget(pool: &PgPool, sent: &Outgoing<Command>) -> sqlx::Result<()> {
     let delete = sqlx::query("DELETE FROM saga_log WHERE (saga_id, entry, step) = ($1, $2, $3)");
     let delete = delete

@@ -145,10 +145,14 @@ impl Orchestrator {
         };
         match (&heard, sent.direction) {
             (Err(SendError::Rejected(_)), Direction::Forward) if fresh != upgraded => {
-                arguments::forget(&self.pool, sent)
-                    .await
-                    .map_err(unavailable)?;
-                execute(&fresh).await
+                let heard = execute(&fresh).await;
+                // With any other answer, the step may have run with what is stored.
+                if let Ok(Heard::Ack(Ack::Accepted)) = heard {
+                    arguments::forget(&self.pool, sent)
+                        .await
+                        .map_err(unavailable)?;
+                }
+                heard
             }
             _ => heard,
         }

@@ -3,7 +3,7 @@
 //! A dump or a copy gives a row other internal ids. A failover, a base backup and the snapshot of a disk keep them, and
 //! look like a crash of PostgreSQL, which loses nothing. So each replica writes a *beat* every second, and remembers the
 //! last one. If that beat is still there, so is all that was committed before it. A replica that has just started
-//! remembers none, and assumes a loss.
+//! remembers none, and assumes a loss. One that finds its beat leaves the gap since then for the others to compare.
 //!
 //! Until this check has run, [`RESTORED_AT`] fails, and with it each transition that a restore could make wrong.
 
@@ -30,13 +30,15 @@ const WAIT_FOR_OTHERS: Duration = Duration::from_secs(3);
 const OWN_XMIN: &str = "(txid_current() % 4294967296)::text";
 const LOCATION: &str = "concat('tercet_lineage'::regclass::oid, '/', (SELECT oid FROM pg_database WHERE datname = current_database()))";
 
-/// Each saga asks its participant now. The raised epoch makes the engine read its timeline.
+/// Each saga asks its participant now. The raised epoch makes the engine read its timeline, and the late timer says
+/// that no engine was running.
 const MARK: &str = "
     WITH live AS (SELECT id FROM sagas WHERE status IN ('RUNNING', 'COMPENSATING') ORDER BY id FOR UPDATE),
     marked AS (
-        UPDATE sagas SET epoch = epoch + 1, version = version + 1, next_action_at = now(),
+        UPDATE sagas SET epoch = epoch + 1, version = version + 1, next_action_at = now() - interval '1 minute',
                wait = CASE WHEN waiting_reason IN ('DELAY', 'DECISION') THEN wait ELSE 'NO_ACK' END,
-               stuck_reason = coalesce(stuck_reason, CASE status WHEN 'RUNNING' THEN $2 END)
+               stuck_reason = CASE WHEN status = 'RUNNING' AND coalesce(stuck_reason, 'NO_ACK') IN ('NO_ACK', 'TIME_IS_UP') THEN $2
+                                   ELSE stuck_reason END
           FROM live WHERE sagas.id = live.id RETURNING sagas.*),
     lines AS (
         INSERT INTO saga_log (saga_id, entry, step, direction, detail)
@@ -80,7 +82,8 @@ async fn first_check(pool: &PgPool) -> sqlx::Result<OffsetDateTime> {
 async fn check(pool: &PgPool, seen: Option<OffsetDateTime>) -> sqlx::Result<OffsetDateTime> {
     let beat = sqlx::query_scalar(AssertSqlSafe(format!(
         "UPDATE tercet_lineage SET beat_at = greatest(now(), beat_at + interval '1 ms'), written_by = {OWN_XMIN}
-          WHERE xmin::text = written_by AND location = {LOCATION} AND EXISTS (TABLE tercet_unbroken) AND beat_at < $1 IS NOT TRUE
+          WHERE xmin::text = written_by AND location = {LOCATION} AND EXISTS (TABLE tercet_unbroken) 
+            AND (beat_at < $1 OR gap @> $1) IS NOT TRUE
          RETURNING beat_at"
     )));
     if let Some(beat) = durable("restore.beat", beat.bind(seen).fetch_all(pool))
@@ -110,7 +113,7 @@ async fn judge(
         .await?;
     let cause = sqlx::query_scalar::<_, Option<String>>(
         "SELECT CASE WHEN NOT is_original THEN 'it is a copy, or comes from a dump'
-                     WHEN beat_at < $1 THEN 'it lacks commits that this replica has made'
+                     WHEN beat_at < $1 OR gap @> $1 THEN 'it lacks commits that this replica has made'
                      WHEN NOT is_unbroken AND $1 IS NULL THEN 'its server has crashed or was replaced while no replica was running' END
            FROM tercet_lineage_state",
     );
@@ -129,6 +132,8 @@ async fn judge(
          INSERT INTO tercet_lineage AS old VALUES (true, {OWN_XMIN}, {LOCATION}, greatest(now(), $2))
              ON CONFLICT (is_only) DO UPDATE
             SET (written_by, location, beat_at) = (excluded.written_by, excluded.location, greatest(old.beat_at, excluded.beat_at)),
+                gap = CASE WHEN $1 THEN NULL WHEN EXISTS (TABLE tercet_unbroken) THEN old.gap
+                           ELSE tstzrange(old.beat_at, greatest(old.beat_at, excluded.beat_at), '()') END,
                 restored_at = CASE WHEN $1 THEN clock_timestamp() ELSE old.restored_at END
          RETURNING beat_at"
     )));
@@ -154,11 +159,12 @@ pub(crate) async fn is_complete(pool: &PgPool, saga_id: Uuid) -> sqlx::Result<bo
     Ok(!may_have_lost(restored_at.fetch_one(pool).await?, saga_id))
 }
 
-/// Records that a saga has not gone beyond this command, as its participant has shown.
+/// Records that a saga has not gone beyond this command, as its participant has shown. In the next epoch, it gets a
+/// refusal again that it has held back.
 pub(crate) async fn catch_up(pool: &PgPool, saga_id: Uuid, command_id: &str) -> sqlx::Result<()> {
     let lift = sqlx::query(
-        "WITH lifted AS (UPDATE sagas SET stuck_reason = NULL, version = version + 1
-                          WHERE id = $1 AND (command_id, stuck_reason) = ($2, $3) RETURNING *)
+        "WITH lifted AS (UPDATE sagas SET stuck_reason = nullif(stuck_reason, $3), epoch = epoch + 1, version = version + 1
+                          WHERE id = $1 AND command_id = $2 RETURNING *)
          INSERT INTO saga_log (saga_id, entry, step, direction, detail) SELECT id, 'RESUMED', step, direction, $4 FROM lifted",
     );
     let lift = lift

@@ -6,7 +6,7 @@ use futures::TryFutureExt as _;
 use serde::Serialize;
 use sqlx::{PgPool, Postgres, Transaction};
 use tercet_error_chain::chain;
-use tercet_saga::{Failure, Judgement, Saga, StepRef};
+use tercet_saga::{Failure, Judgement, MAY_BE_BEHIND, Saga, StepRef};
 use tercet_saga_postgres::{
     Engine,
     admin::{self, LogLine, SagaView, Selection, Sort},
@@ -22,6 +22,7 @@ use uuid::Uuid;
 
 use crate::{
     action::Outcome,
+    command::Reply,
     deployment::{Decider, Program},
     error::{ErrorKind, Result},
     participant::{
@@ -318,6 +319,11 @@ impl Running {
                 let decide = Box::pin(wait::decide(&of_waits, &engine, saga_id, step, reply));
                 return host.reported("decision", decide).await;
             };
+            // It would be the step's decision for good, although the saga could not act on it.
+            let is_behind = |saga: &SagaView| saga.stuck_reason.as_deref() == Some(MAY_BE_BEHIND);
+            if let (Some(saga), Reply::Refused(_)) = (saga.filter(is_behind), &reply) {
+                return Err(ErrorKind::behind(saga.saga_id));
+            }
             match early::find_saga(&host, &program, whose, participant, step).await? {
                 Some(saga_id) => early::decide(&host, saga_id, step, reply).await,
                 None => Ok(Decided::TooLate),

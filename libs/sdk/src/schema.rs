@@ -111,7 +111,7 @@ CREATE TABLE tercet_queued_calls (
     handler       text        NOT NULL, -- service/participant/name
     turn          timestamptz NOT NULL, -- the order of the queue; no call begins before it
     request       jsonb       NOT NULL,
-    begin_by      timestamptz,          -- the deadline of a pivot's saga
+    begin_by      timestamptz,          -- its saga's deadline, up to the pivot
     is_asleep     boolean     NOT NULL, -- its saga no longer asks
     put_offs      integer     NOT NULL, -- how often in a row the system has answered 'not now'
     put_off_since timestamptz,
@@ -132,13 +132,14 @@ CREATE TABLE tercet_lineage (
     written_by  text,                 -- the row's own xmin, which a dump does not keep
     location    text        NOT NULL, -- the ids of this table and its database
     beat_at     timestamptz NOT NULL, -- rises each second while a replica runs
+    gap         tstzrange,            -- the time without beats around the latest crash that seemed to lose nothing
     restored_at timestamptz           -- when the latest restore was noticed
 );
 -- PostgreSQL empties it after a crash, on a standby, and in a base backup or the snapshot of a disk.
 CREATE UNLOGGED TABLE tercet_unbroken (is_only boolean PRIMARY KEY DEFAULT true CHECK (is_only));
 CREATE VIEW tercet_lineage_state AS
 SELECT (xmin::text = written_by AND location = concat(tableoid, '/', database)) IS TRUE AS is_original,
-       EXISTS (TABLE tercet_unbroken) AS is_unbroken, beat_at, restored_at
+       EXISTS (TABLE tercet_unbroken) AS is_unbroken, beat_at, gap, restored_at
   FROM tercet_lineage, (SELECT oid AS database FROM pg_database WHERE datname = current_database()) AS own;
 CREATE FUNCTION tercet_restored_at() RETURNS timestamptz STABLE LANGUAGE plpgsql AS $$ BEGIN
     IF EXISTS (SELECT FROM tercet_lineage_state WHERE NOT (is_original AND is_unbroken)) THEN

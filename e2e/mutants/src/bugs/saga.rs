@@ -76,8 +76,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "time in the queue spends the step's budget",
         file: "libs/saga/src/deadlines.rs",
-        before: "self.instance.step_since = credited.min(self.now);",
-        after: "let _ = credited;",
+        before: "later(self.instance.step_since, queued)",
+        after: "later(self.instance.step_since, queued * 0)",
         test: It("loan::time_in_the_queue_spends_no_budget"),
     },
     Bug {

@@ -27,8 +27,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "replies pile up in the outbox",
         file: "libs/sdk/src/participant/host.rs",
-        before: "self.has_broker && !is_applied",
-        after: "self.has_broker || is_applied",
+        before: "self.has_broker && !is_applied)",
+        after: "self.has_broker || is_applied)",
         test: It("one_process::it_has_no_address_and_leaves_no_event"),
     },
     Bug {
@@ -40,16 +40,16 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "handlers share transactions unasked",
-        file: "libs/sdk/src/participant/commands.rs",
-        before: "named.shares_transactions || named.outside.is_some()",
-        after: "named.shares_transactions || true",
+        file: "libs/sdk/src/participant/handler.rs",
+        before: "self.shares_transactions || self.outside.is_some()",
+        after: "self.shares_transactions || true",
         test: It("transactions::local_step_and_deferred_trigger_have_the_tenant_of_their_handler"),
     },
     Bug {
         name: "a conflict counts as a step's error",
         file: "libs/sdk/src/participant/execute.rs",
-        before: "jobs.len() == 1 && error",
-        after: "jobs.is_empty() && error",
+        before: "only.is_some() && error",
+        after: "only.is_none() && error",
         test: It("transactions::serialization_failures_are_retried_and_keep_a_credit_line"),
     },
     Bug {

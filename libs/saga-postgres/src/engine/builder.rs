@@ -22,7 +22,7 @@ pub struct EngineBuilder {
     kinds: Vec<Arc<dyn Kind>>,
     batch_connections: u32,
     paused_subjects: Option<&'static str>,
-    restore_check: &'static str,
+    restore_check: Option<&'static str>,
     solo: Option<Solo>,
 }
 
@@ -36,7 +36,7 @@ impl Engine {
             kinds: Vec::new(),
             batch_connections: 0,
             paused_subjects: None,
-            restore_check: "NULL",
+            restore_check: None,
             solo: None,
         }
     }
@@ -64,7 +64,7 @@ impl EngineBuilder {
     /// depends on a restore happens before that. This is for `tercet-sdk`.
     #[doc(hidden)]
     pub fn restore_check(mut self, expression: &'static str) -> Self {
-        self.restore_check = expression;
+        self.restore_check = Some(expression);
         self
     }
 

@@ -91,6 +91,13 @@ pub(crate) struct Change {
     pub(crate) after_commit: AfterCommit,
 }
 
+impl Change {
+    pub(crate) fn turns_back(&self) -> bool {
+        let mut log = self.save.iter().flat_map(|save| &save.log);
+        log.any(|line| line.entry == tercet_saga::Entry::TurnedBack)
+    }
+}
+
 /// What the [`Participants`](crate::Participants) learn in the transaction that saves a transition.
 pub(crate) enum Report {
     /// It became stuck, or has a new reason.

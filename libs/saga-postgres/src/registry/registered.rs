@@ -11,8 +11,8 @@ use serde_json::{Value, json};
 use sqlx::PgConnection;
 use tercet_saga::{
     CALL_QUEUED, Class, Definition, DefinitionId, Direction, Effect, Entry, Input, Instance,
-    Jitter, Judgement, MAY_BE_BEHIND, Reply as _, Rules, STEP_SKIPPED, Saga, SendCommand,
-    SendFailure, Step, Timing, Transition, start,
+    Jitter, Judgement, Reply as _, Rules, STEP_SKIPPED, Saga, SendCommand, SendFailure, Status,
+    Step, Timing, Transition, start,
 };
 use time::OffsetDateTime;
 use tokio::time::Instant;
@@ -109,8 +109,9 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
         }
         let was_asleep = self.definition.is_asleep(before);
         let (saga, version, now) = (stored.saga.clone(), before.version, stored.now);
+        let is_behind = stored.history.is_behind && transition.instance.status == Status::Running;
         self.apply_kept_decisions(stored, &mut transition, &mut notes)?;
-        let mut change = self.change(saga, version, transition, notes, now)?;
+        let mut change = self.change(saga, version, transition, notes, now, is_behind)?;
         change.after_commit.was_asleep = was_asleep;
         change.reports.extend(abandoned.map(Report::Abandoned));
         Ok(change)
@@ -148,6 +149,7 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
         transition: Transition<S>,
         mut notes: Vec<Note>,
         now: OffsetDateTime,
+        is_behind: bool,
     ) -> Result<Change, Error> {
         let Transition {
             instance,
@@ -160,7 +162,6 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
         }
         let is_asleep = self.definition.is_asleep(&instance);
         let is_queued = instance.waiting_reason.as_deref() == Some(CALL_QUEUED);
-        let is_behind = instance.stuck_reason.as_deref() == Some(MAY_BE_BEHIND);
         let is_marked = log.iter().any(|line| line.entry == Entry::Stuck);
         let reason = instance.stuck_reason.clone().filter(|_| is_marked);
         let stuck = reason.map(|reason| Stuck {
@@ -318,7 +319,7 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
             .terms()
             .map(|terms| forward_note(SAGA_TERMS, &started.instance, &json!(terms)));
         let version = started.instance.version;
-        let mut change = self.change(saga, version, started, Vec::from_iter(note), now)?;
+        let mut change = self.change(saga, version, started, Vec::from_iter(note), now, false)?;
         change.after_commit.is_start = true;
         Ok((change, json))
     }

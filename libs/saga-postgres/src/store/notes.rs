@@ -128,12 +128,13 @@ impl History {
 pub(crate) async fn read_histories(
     conn: &mut PgConnection,
     rows: Vec<&mut SagaRow>,
-    check: &str,
+    check: Option<&str>,
 ) -> Result<(), Error> {
     if rows.is_empty() {
         return Ok(());
     }
     let saga_ids: Vec<Uuid> = rows.iter().map(|row| row.saga.saga_id).collect();
+    let check = check.unwrap_or("NULL");
     let query = sqlx::query(AssertSqlSafe(format!(
         "SELECT coalesce(left_out, '{{}}') AS left_out, was_blocked IS TRUE AS was_blocked, restores[1] AS last_restore,
                 coalesce(decisions, '{{}}') AS decisions,

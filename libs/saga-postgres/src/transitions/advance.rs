@@ -13,7 +13,7 @@
 
 use std::{mem, ptr, sync::Arc};
 
-use sqlx::PgConnection;
+use sqlx::{AssertSqlSafe, PgConnection};
 use tercet_saga::{Entry, Input, Judgement, LogEntry};
 use tercet_statements::{BatchPool, solo::Solo};
 use tokio::sync::broadcast;
@@ -35,7 +35,7 @@ pub(crate) struct Transitions {
     pub(crate) registry: Registry,
     pub(crate) batches: BatchPool,
     /// [`EngineBuilder::restore_check`](crate::EngineBuilder::restore_check)
-    pub(crate) restore_check: &'static str,
+    pub(crate) restore_check: Option<&'static str>,
     /// [`EngineBuilder::solo`](crate::EngineBuilder::solo)
     pub(crate) solo: Option<Solo>,
     /// Learns of each committed transition.
@@ -124,7 +124,23 @@ impl Transitions {
             let change = span.in_scope(|| kind.advance(row, input))?;
             changes.push((change, span));
         }
+        let turns_back = changes.iter().any(|(change, _)| change.turns_back());
+        self.check_for_restore(conn, turns_back).await?;
         save_all(conn, changes, lease).await
+    }
+
+    /// A saga that needs no timeline has passed no [check](Self::restore_check) yet. It must, before it turns back.
+    pub(super) async fn check_for_restore(
+        &self,
+        conn: &mut PgConnection,
+        turns_back: bool,
+    ) -> Result<(), Error> {
+        if let Some(check) = self.restore_check.filter(|_| turns_back) {
+            sqlx::query(AssertSqlSafe(format!("SELECT {check}")))
+                .execute(conn)
+                .await?;
+        }
+        Ok(())
     }
 
     /// Does what a committed transition asked for. Never blocks: a command that does not fit in the queue

@@ -45,6 +45,8 @@ impl Transitions {
                 Err(error) => return Err(error),
             }
         }
+        let turns_back = changes.iter().any(|(change, _)| change.turns_back());
+        self.check_for_restore(conn, turns_back).await?;
         let saved = save_all(conn, changes, None).await?.into_iter();
         let mut saved = saved.map(|(_, after_commit)| after_commit).peekable();
         let of_saga = |id| saved.next_if(|it| it.saga.saga_id == id);

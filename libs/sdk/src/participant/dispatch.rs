@@ -116,6 +116,9 @@ impl System {
         {
             Some(Duration::ZERO) => {}
             pause => {
+                if pause > Some(self.pace.interval + LOOK_EVERY) {
+                    queue::correct_rate(&self.host.pool, &self.name, self.pace.interval).await?;
+                }
                 self.has_backlog
                     .store(handlers.len() < self.callers.len(), SeqCst);
                 return Ok(pause.unwrap_or(LOOK_EVERY));

@@ -179,7 +179,7 @@ impl Executor {
             store::lock_saga(tx.conn(), job.item.key.saga_id).await?;
         }
         let lent = match turn.lent {
-            Some(backend) => Lent::from_start(backend, self.host.solo.settings()),
+            Some(backend) => Lent::from_start(backend, turn),
             None => self.host.lend(tx.conn(), jobs.len()).await?,
         };
         self.run_handlers(tx.conn(), lent.backend, due, &mut answers)

@@ -13,7 +13,7 @@ use tercet_crash_point::durable;
 use tercet_error_chain::chain;
 use tercet_participant::{CommandKey, Direction, Event, OpenCommand, Participant, Transaction};
 use tercet_saga_postgres::{Engine, OutcomeEvent};
-use tercet_statements::solo::{Backend, Settings, Solo};
+use tercet_statements::solo::{Backend, Solo, Turn};
 use tercet_work::{Board, call_failed, sqlstate, wrote};
 use tokio_util::task::TaskTracker;
 use tracing::{Instrument as _, Span};
@@ -61,11 +61,11 @@ pub(super) struct Lent {
 
 impl Lent {
     /// For code that has had the transaction from its start. It needs no savepoint.
-    pub(super) fn from_start(backend: Backend, settings: &Settings) -> Self {
+    pub(super) fn from_start(backend: Backend, turn: &Turn) -> Self {
         Self {
             backend,
             release: "",
-            roll_back: Some(settings.start_again().into()),
+            roll_back: Some(turn.start_again().into()),
         }
     }
 }

@@ -261,6 +261,20 @@ pub(super) async fn take_turn(
     Ok(taken.execute(conn).await?.rows_affected() == 1)
 }
 
+/// Shortens a wait that a deployment with a lower rate has set. A pause stays.
+pub(super) async fn correct_rate(
+    pool: &PgPool,
+    system: &str,
+    interval: Duration,
+) -> sqlx::Result<()> {
+    let update = sqlx::query(
+        "UPDATE tercet_paces SET next_call = greatest(next_repeat, clock_timestamp() + make_interval(secs => $2))
+          WHERE system = $1 AND next_call > greatest(next_repeat, clock_timestamp() + make_interval(secs => $2))",
+    );
+    let update = update.bind(system).bind(interval.as_secs_f64());
+    update.execute(pool).await.map(drop)
+}
+
 /// Holds back the calls to a system after a "not now". If that call was put off before, the cause may be its own, so
 /// only calls like it wait.
 pub(super) async fn pause(

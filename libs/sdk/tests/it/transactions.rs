@@ -34,6 +34,8 @@ const TABLES: &str = "
     GRANT USAGE ON SCHEMA public TO PUBLIC; GRANT ALL ON loans, seen TO PUBLIC";
 const AS_TENANT: &str = "SELECT set_config('app.tenant', :id, true); SET LOCAL ROLE order_service; INSERT INTO loans VALUES (:id)";
 const SEE: &str = "INSERT INTO seen (id) VALUES ($1)";
+/// The handler refuses after this statement has failed.
+const REFUSE: &str = "SELECT 0 / 0";
 const BLOCK: &str = "SELECT pg_advisory_xact_lock_shared(1)";
 
 saga!(Plain, version 1, Step::pivot("run", |it: &String| office("run", it)));
@@ -51,7 +53,11 @@ saga!(Other, version 4,
 );
 
 async fn run(call: Call<'_>, sql: String) -> Result<Outcome> {
-    undo(call, sql).await.map(|()| Outcome::Done(()))
+    let refuses = sql == REFUSE;
+    match undo(call, sql).await {
+        Err(error) if refuses => Ok(Outcome::refused("FAILED", error.to_string())),
+        ran => ran.map(|()| Outcome::Done(())),
+    }
 }
 
 async fn undo(call: Call<'_>, sql: String) -> Result {
@@ -210,6 +216,24 @@ async fn serialization_failures_are_retried_and_keep_a_credit_line() {
     assert_eq!(bank.count("loans").await, 3);
     let level = sqlx::query_scalar::<_, String>("SHOW transaction_isolation");
     assert_eq!(level.fetch_one(desk.db()).await.unwrap(), "serializable");
+    stop([desk]).await;
+}
+
+#[tokio::test]
+async fn local_undo_after_a_failed_statement_keeps_the_isolation_level() {
+    let bank = Bank::new("serializable").await;
+    let desk = bank.desk(no_errors(), |_| ()).await;
+    end(
+        &desk,
+        start::<Framed>(&desk, 1, REFUSE).await,
+        "COMPENSATED",
+    )
+    .await;
+    assert_eq!(
+        bank.count("seen WHERE settings LIKE 'serializable %'")
+            .await,
+        2
+    );
     stop([desk]).await;
 }
 

@@ -15,7 +15,7 @@ mod settings;
 use std::{error::Error, iter::successors, sync::Arc, time::Duration};
 
 use sqlx::{
-    AssertSqlSafe, Executor as _, PgPool, Postgres, SqlSafeStr as _, Transaction,
+    AssertSqlSafe, Executor as _, PgPool, Postgres, SqlSafeStr as _, SqlStr, Transaction,
     error::DatabaseError,
 };
 use tokio::{
@@ -105,7 +105,16 @@ pub struct Turn {
     pub has_one_snapshot: bool,
     /// Its backend, if it has begun with the application's settings.
     pub lent: Option<Backend>,
+    begin: SqlStr,
     _permit: Arc<Permit>,
+}
+
+impl Turn {
+    /// Returns the SQL that takes back all of the transaction, and begins it again. After a failed statement,
+    /// `ROLLBACK AND CHAIN` would lose its isolation level.
+    pub fn start_again(&self) -> String {
+        format!("ROLLBACK; {}", self.begin.as_str())
+    }
 }
 
 /// Runs one kind of work, such as one handler, on a part of a pool. Cheap to clone.
@@ -201,16 +210,15 @@ impl Solo {
             let lent = lock
                 .filter(|_| lends && conflict.is_none())
                 .map(Backend::Holder);
-            let begin = Some(
-                self.settings
-                    .begin(isolation, lock, lent.is_some())
-                    .into_sql_str(),
-            );
-            let tx = Transaction::begin(crate::acquire(&self.pool).await?, begin).await;
+            let begin = self.settings.begin(isolation, lock, lent.is_some());
+            let begin = begin.into_sql_str();
+            let conn = crate::acquire(&self.pool).await?;
+            let tx = Transaction::begin(conn, Some(begin.clone())).await;
             let turn = Turn {
                 is_retry: conflict.is_some(),
                 has_one_snapshot: isolation != Isolation::ReadCommitted,
                 lent,
+                begin,
                 _permit: Arc::clone(&permit),
             };
             // The wait for `lock` can fail too.

@@ -194,11 +194,6 @@ impl Settings {
         backend.ok_or(sqlx::Error::RowNotFound)
     }
 
-    /// Returns the SQL that takes back all of a transaction that has begun with the application's settings.
-    pub fn start_again(&self) -> String {
-        format!("ROLLBACK AND CHAIN{}", self.application)
-    }
-
     /// Runs `first`, and changes to the libraries' settings until [`resume`](Self::resume).
     pub async fn suspend(&self, conn: &mut PgConnection, first: &str) -> sqlx::Result<()> {
         run(conn, &[first, &self.suspend]).await

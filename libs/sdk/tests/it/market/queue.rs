@@ -181,7 +181,7 @@ async fn replicas_share_one_rate() {
 }
 
 #[tokio::test]
-async fn queued_call_outlasts_its_process_and_its_saga_never_asks() {
+async fn queued_call_outlasts_its_process_and_a_mistaken_rate() {
     let (bank, market) = (Bank::new(), Market::new().await);
     let first = bank
         .replica::<Payout>(&market, Outside::new().rate(1, DAY))
@@ -191,19 +191,16 @@ async fn queued_call_outlasts_its_process_and_its_saga_never_asks() {
     asleep(&first, id).await;
     stop([first]).await;
 
-    let next = bank
-        .replica::<Payout>(&market, Outside::new().rate(1, DAY))
-        .await;
     assert_eq!(bank.count("bob"), 0);
-    let next_day = sqlx::query("UPDATE tercet_paces SET next_call = now()");
-    next_day.execute(next.db()).await.unwrap();
+    let corrected = Outside::new().rate(1, PAUSE);
+    let next = bank.replica::<Payout>(&market, corrected).await;
     until_status(&next, id, "COMPLETED").await;
     assert_eq!(bank.count("bob"), 1);
     stop([next]).await;
 }
 
 #[tokio::test]
-async fn error_wakes_a_queued_saga_and_counts_once() {
+async fn error_wakes_a_queued_saga() {
     on_each_transport::<Payout>(async |bank, sagas| {
         pay::<Payout>(sagas, "slow").await;
         bank.until_called("slow", 1).await;

@@ -322,6 +322,15 @@ async fn running_replica_tells_a_crash_from_a_loss() {
     assert!(sagas.cancel(id, Failure::new("LATE", "")).await.unwrap());
 
     let later = purchase(&sagas).await;
+    // Another replica, whose last beat was older, has accepted a failover first.
+    let accepted = "UPDATE tercet_lineage SET gap = tstzrange(now() - interval '1 hour', now() + interval '1 s'),
+                           written_by = (txid_current() % 4294967296)::text";
+    sqlx::query(accepted).execute(sagas.db()).await.unwrap();
+    eventually("the loss", TIMEOUT, async || {
+        (behind(&sagas).await == [later]).then_some(())
+    })
+    .await;
+    run("tercet_release_restored").await;
     run("SET written_by = NULL").await;
     eventually("the mark", TIMEOUT, async || {
         (behind(&sagas).await == [later]).then_some(())

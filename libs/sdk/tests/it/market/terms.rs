@@ -4,7 +4,10 @@ use std::time::SystemTime;
 
 use tercet_sdk::{Deployment, SagaView};
 
+use tercet_testbed::eventually;
+
 use super::*;
+use crate::library::TIMEOUT;
 
 const HOUR: Duration = Duration::from_hours(1);
 
@@ -377,4 +380,79 @@ async fn deadline_that_no_saga_can_meet_is_refused() {
             .to_string()
             .contains("step cool-off: this delay ends after DEADLINE")
     );
+}
+
+/// Its first release sends a text, which the handler of the second cannot read.
+struct Corrected<const IS_NEW: bool>;
+
+impl<const IS_NEW: bool> Saga for Corrected<IS_NEW> {
+    saga!(name = "corrected", data = ());
+
+    fn steps() -> Vec<Step<Self>> {
+        let argument = |(): &()| {
+            if IS_NEW {
+                tercet_sdk::json!(120)
+            } else {
+                tercet_sdk::json!("100")
+            }
+        };
+        vec![
+            HOLD.with(argument).undoable(),
+            START.within(DAY, Otherwise::Undo),
+        ]
+    }
+}
+
+#[tokio::test]
+async fn release_corrects_a_rejected_argument_for_the_step_and_its_undo() {
+    async fn hold(call: Call<'_>, cents: u32) -> Result<Outcome> {
+        write(call, format!("held {cents}"))
+            .await
+            .map(Outcome::Done)
+    }
+    async fn release(call: Call<'_>, cents: u32) -> Result {
+        write(call, format!("released {cents}")).await
+    }
+    let (market, id) = (Market::new().await, Uuid::now_v7());
+    let service = || {
+        let action = Action::new("till", "hold");
+        let till = |config| {
+            Service::new(config)
+                .handle(action, hold)
+                .handle_undo(action, release)
+        };
+        market.service().local_participant("till", till)
+    };
+    let old = service()
+        .saga_with::<Corrected<false>>(quick())
+        .start()
+        .await
+        .unwrap();
+    old.start::<Corrected<false>>(id, ()).await.unwrap();
+    assert_eq!(
+        report(&old, id).await.saga.stuck_reason.unwrap(),
+        "COMMAND_REJECTED"
+    );
+    stop([old]).await;
+
+    let new = service()
+        .saga_with::<Corrected<true>>(quick())
+        .start()
+        .await
+        .unwrap();
+    asleep_at(&new, id, "start").await;
+    eventually("the old argument is gone", TIMEOUT, async || {
+        let lines = sqlx::query("SELECT FROM saga_log WHERE entry = 'STEP_ARGUMENTS'");
+        lines
+            .fetch_all(new.db())
+            .await
+            .unwrap()
+            .is_empty()
+            .then_some(())
+    })
+    .await;
+    assert!(new.cancel(id, Failure::new("CANCELLED", "")).await.unwrap());
+    until_status(&new, id, "COMPENSATED").await;
+    assert_eq!(effects(new.db(), id).await, ["held 120", "released 120"]);
+    stop([new]).await;
 }
