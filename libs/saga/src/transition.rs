@@ -104,7 +104,7 @@ pub struct Saved<'a, S: Saga> {
     was_blocked: bool,
     was_restored: bool,
     former_data: &'a [(String, S::Data)],
-    saved_at: OffsetDateTime,
+    updated_at: OffsetDateTime,
     is_behind: bool,
     terms: Option<&'a Terms>,
     results: Option<&'a Results>,
@@ -120,7 +120,7 @@ impl<'a, S: Saga> Saved<'a, S> {
             was_blocked: false,
             was_restored: false,
             former_data: &[],
-            saved_at: instance.step_since,
+            updated_at: instance.step_since,
             is_behind: false,
             terms: None,
             results: None,
@@ -130,8 +130,8 @@ impl<'a, S: Saga> Saved<'a, S> {
     /// Sets when the saga was last saved. If its command is [queued](crate::CALL_QUEUED), the time since then spends no
     /// budget. Without this, the step's budget starts again instead.
     #[must_use]
-    pub fn at(self, saved_at: OffsetDateTime) -> Self {
-        Self { saved_at, ..self }
+    pub fn at(self, updated_at: OffsetDateTime) -> Self {
+        Self { updated_at, ..self }
     }
 
     /// Sets the steps that the saga's timeline has as [left out](crate::LogEntry::is_left_out).
@@ -253,7 +253,7 @@ impl<'a, S: Saga> Saved<'a, S> {
             was_blocked,
             was_restored,
             former_data,
-            saved_at,
+            updated_at,
             is_behind,
             terms,
             results,
@@ -274,7 +274,7 @@ impl<'a, S: Saga> Saved<'a, S> {
         next.former_data = former_data;
         (next.is_behind, next.terms) = (is_behind, terms);
         next.results = results.cloned().unwrap_or_default();
-        next.credit_queue_time(saved_at);
+        next.credit_queue_time(updated_at);
         let mut saga = Outstanding { next, index, step };
         let judgement = apply(&mut saga)?;
         // Nothing is saved after these, so the next input credits the same time.

@@ -337,20 +337,8 @@ impl<S: Saga<Command = Command>> Kind for Definition<S> {
         let (at_start, learned): (Value, Option<Value>) =
             (saga.try_get("data")?, saga.try_get("learned")?);
         let lines = Lines(saga.try_get::<Json<_>, _>("lines")?.0);
-        let read = || {
-            let mut lost = BTreeSet::new();
-            for data in lines
-                .details(FORMER_DATA, None)
-                .iter()
-                .chain([&at_start])
-                .chain(&learned)
-            {
-                lost.extend(lost_fields::<S>(data)?);
-            }
-            let current = S::Data::deserialize(learned.as_ref().unwrap_or(&at_start))?;
-            serde_json::Result::Ok((S::Data::deserialize(&at_start)?, current, lost))
-        };
-        let (at_start, current, mut lost) = match read() {
+        let read = read_data::<S>(&at_start, learned.as_ref(), &lines);
+        let (at_start, current, mut lost) = match read {
             Ok(read) => read,
             Err(why) => return Ok(vec![Found::lack("its data cannot be read").with(&why)]),
         };
@@ -416,6 +404,20 @@ impl<S: Saga<Command = Command>> Kind for Definition<S> {
         }
         Ok(gaps)
     }
+}
+
+/// Returns a saga's data at its start and now, and the stored fields that the program ignores.
+fn read_data<S: Saga>(
+    at_start: &Value,
+    learned: Option<&Value>,
+    lines: &Lines,
+) -> serde_json::Result<(S::Data, S::Data, BTreeSet<String>)> {
+    let (former, mut lost) = (lines.details(FORMER_DATA, None), BTreeSet::new());
+    for data in former.iter().chain([at_start]).chain(learned) {
+        lost.extend(lost_fields::<S>(data)?);
+    }
+    let current = S::Data::deserialize(learned.unwrap_or(at_start))?;
+    Ok((S::Data::deserialize(at_start)?, current, lost))
 }
 
 /// Returns the fields of a saga's results and decisions that the program ignores. Another service may return more.

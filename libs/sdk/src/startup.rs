@@ -91,10 +91,8 @@ async fn start(mut service: Service) -> Result<Running> {
     // Before the database is migrated, because a URL may be refused.
     let routes = Arc::new(service.routes(&mut startup)?);
     let instance = config.instance();
-    let migrations: Vec<_> = service
-        .parts()
-        .map(|(name, part)| (name, &*part.migrations))
-        .collect();
+    let parts = service.parts();
+    let migrations: Vec<_> = parts.map(|(name, own)| (name, &*own.migrations)).collect();
     let database = database::open(&mut startup, &config, &instance, &migrations).await?;
     let (pool, solo, db) = (database.pool, database.solo, database.application);
     restore::watch(&mut startup, &pool).boxed().await?;

@@ -186,7 +186,7 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
             match effect {
                 Effect::RunLocal(local) => locals.push(local),
                 Effect::Send(send) => {
-                    command = Some(Arc::clone(&self).command(&saga, send, now, is_behind))
+                    command = Some(Arc::clone(&self).command(&saga, send, now, is_behind));
                 }
                 Effect::Finish(status) => {
                     let age = (now - save.instance.started_at).unsigned_abs();

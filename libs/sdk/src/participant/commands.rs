@@ -118,15 +118,14 @@ impl Entry {
     }
 
     async fn transaction(self: Arc<Self>, item: Request) -> Admitted {
-        let response = match &self.batcher {
-            Some(batcher) => match batcher.submit(item).await {
+        let response = if let Some(batcher) = &self.batcher {
+            match batcher.submit(item).await {
                 Err(tercet_batching::Error::Failed(error)) => return Err(error.into()),
                 response => response.ok(),
-            },
-            None => {
-                let span = Span::current();
-                self.executor.run(&[Job { item, span }]).await?.pop()
             }
+        } else {
+            let span = Span::current();
+            self.executor.run(&[Job { item, span }]).await?.pop()
         };
         response.ok_or_else(|| Error::from(tercet_participant::Error::Aborted))?
     }

@@ -219,9 +219,12 @@ impl Host {
     ) -> Result {
         let continues = self.engine.is_some() && answers.iter().any(|it| it.may_cause_local_step);
         let settings = self.solo.settings();
-        let take_back = async |conn: &mut PgConnection, first: &str| match continues {
-            true => settings.suspend(conn, first).await,
-            false => settings.reset(conn, first).await,
+        let take_back = async |conn: &mut PgConnection, first: &str| {
+            if continues {
+                settings.suspend(conn, first).await
+            } else {
+                settings.reset(conn, first).await
+            }
         };
         match self
             .solo

@@ -3,7 +3,12 @@
 use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
-use sqlx::{AssertSqlSafe, PgConnection, PgPool, Row as _, postgres::PgRow, types::Json};
+use sqlx::{
+    AssertSqlSafe, PgConnection, PgPool, Postgres, Row as _,
+    postgres::{PgArguments, PgRow},
+    query::Query,
+    types::Json,
+};
 use tercet_crash_point::durable;
 use tercet_participant::{CommandKey, Direction, OpenCommand};
 use tercet_statements::Statement;
@@ -272,7 +277,7 @@ pub(super) async fn correct_rate(
           WHERE system = $1 AND next_call > greatest(next_repeat, clock_timestamp() + make_interval(secs => $2))",
     );
     let update = update.bind(system).bind(interval.as_secs_f64());
-    update.execute(pool).await.map(drop)
+    save_pace(pool, update).await
 }
 
 /// Holds back the calls to a system after a "not now". If that call was put off before, the cause may be its own, so
@@ -293,7 +298,11 @@ pub(super) async fn pause(
         .bind(system)
         .bind(pause.as_secs_f64())
         .bind(is_repeat);
-    durable("outside.pause", upsert.execute(pool))
+    save_pace(pool, upsert).await
+}
+
+async fn save_pace(pool: &PgPool, change: Query<'_, Postgres, PgArguments>) -> sqlx::Result<()> {
+    durable("outside.pause", change.execute(pool))
         .await
         .map(drop)
 }

@@ -212,21 +212,6 @@ pub(super) async fn end_wait(conn: &mut PgConnection, command: &OpenCommand) -> 
     delete.execute(conn).await.map(drop)
 }
 
-/// Returns the reason for which the command's handler has replied that it waits.
-pub(super) async fn waiting_reason(
-    pool: &PgPool,
-    command: &OpenCommand,
-) -> sqlx::Result<Option<String>> {
-    let query = sqlx::query_scalar(
-        "SELECT reason FROM waiting_commands WHERE (saga_id, step, 'FORWARD') = ($1, $2, $3)",
-    );
-    let query = query.bind(command.saga_id).bind(&command.step);
-    query
-        .bind(command.direction.as_str())
-        .fetch_optional(pool)
-        .await
-}
-
 /// Each command has the number of its attempt, and its lease.
 pub(super) fn begin_attempts(statement: &mut Statement, attempts: &[(OpenCommand, i32, Duration)]) {
     let (sagas, steps, directions) = keys(attempts.iter().map(|(command, ..)| command));
@@ -274,4 +259,19 @@ pub(super) async fn missed_decision(pool: &PgPool, command: &OpenCommand) -> Res
 
 pub(super) fn to_reply(Json((event_type, body)): Stored) -> Result<Reply> {
     Ok(Reply::from_event(&event_type, body.to_string().as_bytes())?)
+}
+
+/// Returns the reason for which the command's handler has replied that it waits.
+pub(super) async fn waiting_reason(
+    pool: &PgPool,
+    command: &OpenCommand,
+) -> sqlx::Result<Option<String>> {
+    let query = sqlx::query_scalar(
+        "SELECT reason FROM waiting_commands WHERE (saga_id, step, 'FORWARD') = ($1, $2, $3)",
+    );
+    let query = query.bind(command.saga_id).bind(&command.step);
+    query
+        .bind(command.direction.as_str())
+        .fetch_optional(pool)
+        .await
 }

@@ -139,13 +139,12 @@ impl System {
                 Plan::Leave => {}
                 Plan::Reply(reply) => answers.push(Answer::outside(job, reply)),
                 Plan::Call => {
-                    match caller.permit().filter(|_| is_open && step.queued.is_none()) {
-                        Some(permit) => attempts
-                            .push(Attempt::new(self, caller, call, &job.span, &step, permit)),
-                        None => {
-                            calls.push(call);
-                            is_queued = true;
-                        }
+                    let may_begin = is_open && step.queued.is_none();
+                    if let Some(permit) = caller.permit().filter(|_| may_begin) {
+                        attempts.push(Attempt::new(self, caller, call, &job.span, &step, permit));
+                    } else {
+                        calls.push(call);
+                        is_queued = true;
                     }
                     // An attempt ends after its ack, so its error is the answer to the repetition that causes the next
                     // one. The saga then counts each failed attempt once, and backs off.

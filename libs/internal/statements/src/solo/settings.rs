@@ -168,9 +168,10 @@ impl Settings {
         is_lent: bool,
     ) -> AssertSqlSafe<String> {
         let mut sql = format!("BEGIN ISOLATION LEVEL {}", isolation.name());
-        let _ = match is_lent {
-            true => write!(sql, "{}", self.application),
-            false => write!(sql, "; {}; SET LOCAL lock_timeout = 100", self.planner),
+        let _ = if is_lent {
+            write!(sql, "{}", self.application)
+        } else {
+            write!(sql, "; {}; SET LOCAL lock_timeout = 100", self.planner)
         };
         if let Some(Lock(key)) = lock {
             let [class, object] = key.map(u32::cast_signed);

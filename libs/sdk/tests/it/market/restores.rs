@@ -318,7 +318,7 @@ async fn running_replica_tells_a_crash_from_a_loss() {
             .unwrap()
     };
     run("tercet_release_restored").await;
-    assert_eq!(behind(&sagas).await, [Uuid::nil(); 0]);
+    assert!(behind(&sagas).await.is_empty());
     assert!(sagas.cancel(id, Failure::new("LATE", "")).await.unwrap());
 
     let later = purchase(&sagas).await;
