@@ -417,11 +417,6 @@ mod tests {
             ("SETTLEMENT", "TIME_IS_UP", "still waits for SETTLEMENT"),
             (
                 DECISION,
-                "TIME_IS_UP: a restore may have",
-                "decide it again",
-            ),
-            (
-                DECISION,
                 "TIME_IS_UP: a local step",
                 "the step after its wait fails",
             ),

@@ -260,6 +260,10 @@ impl Crash {
         if has_crashed {
             print_line(&format!("SDK, {title}: survived"));
         }
+        drop(processes);
+        // `DROP DATABASE` waits for logins under way, and those of the other sweeps need this thread.
+        let deletion = tokio::task::spawn_blocking(move || drop(databases));
+        deletion.await.unwrap();
         fs::remove_dir_all(logs).unwrap();
         has_crashed
     }
