@@ -260,9 +260,8 @@ impl Crash {
         if has_crashed {
             print_line(&format!("SDK, {title}: survived"));
         }
-        drop(processes);
         // `DROP DATABASE` waits for logins under way, and those of the other sweeps need this thread.
-        let deletion = tokio::task::spawn_blocking(move || drop(databases));
+        let deletion = tokio::task::spawn_blocking(move || drop((processes, databases)));
         deletion.await.unwrap();
         fs::remove_dir_all(logs).unwrap();
         has_crashed
