@@ -1,8 +1,11 @@
 //! Steps that their sagas have left without an outcome or an undo, as after an operator's skip.
 //!
-//! Such a command may still wait, and would take a decision that no saga reads, or make an outside call. So the saga's transaction stores a row,
-//! and [a task](crate::waits) copies it to a participant that is another service. The saga does not wait for that,
-//! because operators must be able to close sagas whose participant is gone.
+//! Such a command may still wait, and would take a decision that no saga reads, or make an outside call. So the saga's
+//! transaction stores a row, and [a task](crate::waits) copies it to a participant that is another service. The saga
+//! does not wait for that, because operators must be able to close sagas whose participant is gone.
+//!
+//! That participant may come back, or may only have been cut off, and still have the call in its queue. So the task
+//! reports every second, also if there is nothing new, and a queued call begins only shortly after a complete report.
 
 use sqlx::{PgExecutor, PgPool};
 use tercet_crash_point::durable;
@@ -21,6 +24,22 @@ pub(crate) async fn store(
     );
     let insert = insert.bind(saga_ids).bind(steps).bind(untold);
     insert.execute(db).await.map(drop)
+}
+
+/// Records that `participant` has all the abandoned steps of `orchestrator`.
+pub(crate) async fn set_reported(
+    pool: &PgPool,
+    participant: &str,
+    orchestrator: &str,
+) -> sqlx::Result<()> {
+    let upsert = sqlx::query(
+        "INSERT INTO tercet_orchestrators VALUES ($1, $2, now())
+             ON CONFLICT (participant, name) DO UPDATE SET reported_at = now()",
+    );
+    let upsert = upsert.bind(participant).bind(orchestrator);
+    durable("abandoned.reported", upsert.execute(pool))
+        .await
+        .map(drop)
 }
 
 /// `step` may be that of an operator's retry.

@@ -106,9 +106,9 @@ pub struct OtherData {
 impl Error {
     /// Creates the answer "not now" for the handler of an [`Outside`](crate::Outside) call, as after an HTTP 429.
     ///
-    /// It counts as no error of the step, and spends none of its budget. No replica calls that system for `pause`, at
-    /// least 0.1 s and at most an hour. If the same call is put off again, only calls that were put off wait, and after
-    /// an hour of that its saga is flagged as stuck.
+    /// It counts as no error of the step, and spends none of its budget. The call is repeated after `pause`, at least
+    /// 0.1 s and at most an hour. The other calls to that system wait too, on all replicas, but for at most a second,
+    /// because the cause may be this call's own. After an hour of such answers, its saga is flagged as stuck.
     ///
     /// Return it only if the call has had no effect, because a later refusal then counts as final. From any other
     /// handler it is an ordinary error.

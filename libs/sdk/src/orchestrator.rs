@@ -73,6 +73,7 @@ fn request<S: Saga>(steps: &[Step<S>], sent: &Outgoing<Command>, payload: &Value
         subject_id: sent.subject_id,
         payload: payload.to_string(),
         follows,
+        orchestrator: None,
         is_first: sent.direction == Direction::Forward && !sent.is_repeat && !sent.is_behind,
         begin_by: sent.begin_by,
     }

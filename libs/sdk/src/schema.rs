@@ -108,7 +108,8 @@ CREATE TABLE tercet_queued_calls (
     saga_id       uuid        NOT NULL,
     step          text        NOT NULL,
     direction     text        NOT NULL,
-    handler       text        NOT NULL, -- service/participant/name
+    handler       text        NOT NULL, -- participant/name
+    orchestrator  text        NOT NULL, -- the service of its saga; empty if that has given no name
     turn          timestamptz NOT NULL, -- the order of the queue; no call begins before it
     request       jsonb       NOT NULL,
     begin_by      timestamptz,          -- its saga's deadline, up to the pivot
@@ -117,12 +118,20 @@ CREATE TABLE tercet_queued_calls (
     put_off_since timestamptz,
     PRIMARY KEY (saga_id, step)
 );
-CREATE INDEX ON tercet_queued_calls (handler, (put_offs > 0), turn);
--- When the next call to a system may begin, on any replica.
+CREATE INDEX ON tercet_queued_calls (handler, orchestrator, (put_offs > 0), turn);
+-- The rate and the pauses of a system, for all replicas. Each of its handlers has a copy, because a release may add one.
 CREATE TABLE tercet_paces (
-    system      text        PRIMARY KEY, -- the first of its handlers, by name
-    next_call   timestamptz NOT NULL,
-    next_repeat timestamptz NOT NULL     -- also holds back the calls that were put off
+    handler     text PRIMARY KEY,
+    last_call   timestamptz,
+    next_call   timestamptz, -- the end of a pause
+    next_repeat timestamptz  -- the same for the calls that were put off
+);
+-- When another service had last reported all the steps that its sagas have abandoned.
+CREATE TABLE tercet_orchestrators (
+    participant text        NOT NULL,
+    name        text        NOT NULL,
+    reported_at timestamptz NOT NULL,
+    PRIMARY KEY (participant, name)
 );";
 
 const LINEAGE: &str = "-- Oldest program: schema 15

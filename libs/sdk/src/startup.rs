@@ -141,7 +141,7 @@ async fn start(mut service: Service) -> Result<Running> {
     if has_sagas {
         engine.register().await?;
         service.run_sagas(&mut startup, &host, &engine, &routes, &systems)?;
-        Waits::new(&host, &engine, &kinds, orchestrator.abandoned).spawn(&mut startup, &routes);
+        Waits::new(&host, &engine, routes, &kinds, orchestrator.abandoned).spawn(&mut startup);
         let admin = SagaAdminServiceServer::new(SagaAdmin::new(pool.clone(), engine.clone()));
         grpc = grpc.service(admin.max_decoding_message_size(MESSAGE_BYTES_MAX));
     }
@@ -312,6 +312,7 @@ impl Service {
             remote.insert(*name, peer);
         }
         Ok(Routes {
+            name: self.config.name,
             remote,
             local: OnceLock::new(),
             pool: OnceLock::new(),
@@ -356,7 +357,10 @@ impl Service {
             pool: host.pool.clone(),
             retention: self.config.retention,
         });
-        let grpc = grpc.service(WaitServiceServer::new(waits::Server(host.pool.clone())));
+        let grpc = grpc.service(WaitServiceServer::new(waits::Server {
+            name: self.config.name,
+            pool: host.pool.clone(),
+        }));
         Ok(grpc.service(server.max_decoding_message_size(MESSAGE_BYTES_MAX)))
     }
 

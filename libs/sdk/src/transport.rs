@@ -26,7 +26,7 @@ use crate::{
         Commands,
         request::{
             BEGIN_WITHIN, Failed, HANDLER_FAILED, IS_COMPLETE, NoAck, QUEUED, Queued, REFUSAL,
-            RESULT_UNKNOWN, Request, Response,
+            RESULT_UNKNOWN, Request, Response, set_orchestrator,
         },
     },
     restore,
@@ -67,6 +67,8 @@ pub(crate) type Local = HashMap<&'static str, Commands>;
 
 /// A command goes by gRPC if its participant has a URL, and is a function call otherwise.
 pub(crate) struct Routes {
+    /// The name of this service.
+    pub(crate) name: &'static str,
     pub(crate) remote: HashMap<&'static str, Peer>,
     /// They need the engine, which has these routes. So they are set later, and the engine's task owns them.
     pub(crate) local: OnceLock<Weak<Local>>,
@@ -95,7 +97,7 @@ impl Transport for Routes {
         );
         let span = in_trace(span, sent.traceparent.as_deref());
         if let Some(peer) = peer {
-            return Box::pin(call_remote(peer, self.pool.get(), span, sent, request));
+            return Box::pin(call_remote(self, peer, span, sent, request));
         }
         Box::pin(async move {
             let local = self.local.get().and_then(Weak::upgrade);
@@ -165,8 +167,8 @@ pub(crate) async fn call_local(
 }
 
 async fn call_remote(
+    routes: &Routes,
     peer: &Peer,
-    pool: Option<&PgPool>,
     span: Span,
     sent: &Outgoing<Command>,
     request: Request,
@@ -181,6 +183,7 @@ async fn call_remote(
         let mut client =
             ParticipantServiceClient::new(channel).max_decoding_message_size(MESSAGE_BYTES_MAX);
         let mut call = peer.request(message.clone(), DEADLINE);
+        set_orchestrator(call.metadata_mut(), routes.name);
         if let Some(time) = request.begin_by {
             // Rounded down, so that it has passed at the participant when it has here.
             let within = time.saturating_duration_since(Instant::now()).as_millis();
@@ -202,6 +205,7 @@ async fn call_remote(
     // Only a success lets a saga go beyond its command.
     let has_succeeded =
         matches!(&ack, Ack::Decided(outcome) if outcome.event_type == pb::StepDone::full_name());
+    let pool = routes.pool.get();
     if let Some(pool) = pool.filter(|_| metadata.contains_key(IS_COMPLETE) && !has_succeeded) {
         let lifted = restore::catch_up(pool, sent.saga_id, &sent.command_id).await;
         lifted.map_err(|error| SendError::CannotConnect(error.to_string()))?;

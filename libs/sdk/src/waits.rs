@@ -2,9 +2,9 @@
 //!
 //! A sleeping saga does not repeat its command. So the orchestrator reports the steps that sagas have [abandoned], and
 //! asks which waits have ended. That finds the decisions whose events do not arrive, as without a broker, and the calls
-//! that a crash has interrupted after their time in a queue.
+//! that a crash has interrupted after their time in a queue, or that are queued under a former name of this service.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use futures::future::{join, join_all};
 use sqlx::PgPool;
@@ -26,10 +26,18 @@ use tokio::{
     sync::watch,
     time::{Instant, sleep, timeout},
 };
-use tonic::{Code, Request, Response, Status};
+use tonic::{Code, Request, Response, Status, metadata::MetadataValue};
 use uuid::Uuid;
 
-use crate::{abandoned, deployment::next_subject, participant::Host, transport::Routes};
+use crate::{
+    abandoned,
+    deployment::next_subject,
+    participant::{
+        Host,
+        request::{orchestrator, set_orchestrator},
+    },
+    transport::Routes,
+};
 use tercet_participant::protocol::complete;
 
 const PAGE: i32 = 500;
@@ -38,10 +46,13 @@ const PAUSE: Duration = Duration::from_secs(1);
 const LONG_PAUSE: Duration = Duration::from_mins(1);
 /// A pause between questions is this many times as long as they took, which bounds the load of many sleeping sagas.
 const PAUSE_FACTOR: u32 = 30;
+/// As `traceparent`, it keeps a report without steps out of the traces.
+const NOT_SAMPLED: &str = "00-00000000000000000000000000000001-0000000000000001-00";
 
 /// A page of live sagas, with the commands of those that wait for a decision or sleep in a queue. Another reason than `$3` stops a saga.
 const LIVE: &str = "
-    SELECT subject_id, id, CASE WHEN coalesce(stuck_reason, $3) = $3 AND wait = 'ASLEEP' OR waiting_reason = $4 THEN command_id END
+    SELECT subject_id, id,
+           CASE WHEN kind = ANY ($5) AND (coalesce(stuck_reason, $3) = $3 AND wait = 'ASLEEP' OR waiting_reason = $4) THEN command_id END
       FROM sagas WHERE status IN ('RUNNING', 'COMPENSATING') AND subject_id >= $1 ORDER BY subject_id LIMIT $2";
 
 /// The orchestrator's side. It uses neither `Peer::call` nor `Rounds`, because its errors must affect neither the
@@ -49,6 +60,7 @@ const LIVE: &str = "
 pub(crate) struct Waits {
     pool: PgPool,
     engine: Engine,
+    routes: Arc<Routes>,
     has_broker: bool,
     /// Another orchestrator in this database may have another participant of the same name.
     kinds: Vec<&'static str>,
@@ -60,12 +72,14 @@ impl Waits {
     pub(crate) fn new(
         host: &Host,
         engine: &Engine,
+        routes: Arc<Routes>,
         kinds: &[&'static str],
         abandoned: watch::Sender<()>,
     ) -> Self {
         Self {
             pool: host.pool.clone(),
             engine: engine.clone(),
+            routes,
             has_broker: host.has_broker,
             kinds: kinds.to_vec(),
             abandoned,
@@ -73,10 +87,10 @@ impl Waits {
     }
 
     /// Also for a program without a step that may wait: its sagas may sleep since a release that had one.
-    pub(crate) fn spawn(self, startup: &mut Startup, routes: &Routes) {
-        let (remote, stop) = (routes.remote.clone(), startup.shutdown.intake());
+    pub(crate) fn spawn(self, startup: &mut Startup) {
+        let stop = startup.shutdown.intake();
         startup.tasks.intake("waits", async move {
-            let each = remote.iter().map(|(name, peer)| {
+            let each = self.routes.remote.iter().map(|(name, peer)| {
                 join(
                     self.keep_reporting(name, peer),
                     self.keep_asking(name, Some(peer)),
@@ -93,9 +107,9 @@ impl Waits {
         loop {
             let reported = self.report(participant, peer).await;
             let pause = match &reported {
-                Ok(true) => Duration::ZERO,
+                Ok(pause) => *pause,
                 Err(error) if lacks_rpc(error) => LONG_PAUSE,
-                _ => PAUSE,
+                Err(_) => PAUSE,
             };
             if let (Err(error), false) = (&reported, has_warned) {
                 tracing::warn!(participant, %error, "cannot report abandoned steps, will retry");
@@ -105,22 +119,36 @@ impl Waits {
         }
     }
 
-    /// Returns whether there was a step to report.
-    async fn report(&self, participant: &str, peer: &Peer) -> Result<bool, BoxError> {
+    /// Returns the time until the next report. Only a report that leaves none out has this service's name.
+    async fn report(&self, participant: &str, peer: &Peer) -> Result<Duration, BoxError> {
         let rows = abandoned::untold(&self.pool, participant, &self.kinds, PAGE).await?;
-        if rows.is_empty() {
-            return Ok(false);
-        }
         let steps = rows.iter().map(|(saga_id, step)| {
             let (saga_id, step) = (saga_id.to_string(), step.clone());
             pb::AbandonedStep { saga_id, step }
         });
         let steps = steps.collect();
-        let request = peer.request(pb::AbandonStepsRequest { steps }, DEADLINE);
+        let mut request = peer.request(pb::AbandonStepsRequest { steps }, DEADLINE);
+        if i32::try_from(rows.len()) != Ok(PAGE) {
+            set_orchestrator(request.metadata_mut(), self.routes.name);
+        }
+        if rows.is_empty() {
+            let traceparent = MetadataValue::from_static(NOT_SAMPLED);
+            request.metadata_mut().insert("traceparent", traceparent);
+        }
         let mut client = WaitServiceClient::new(peer.channel());
-        timeout(LIMIT, client.abandon_steps(request)).await??;
-        abandoned::set_told(&self.pool, rows).await?;
-        Ok(true)
+        match timeout(LIMIT, client.abandon_steps(request))
+            .await?
+            .map_err(BoxError::from)
+        {
+            // The service is optional.
+            Err(error) if rows.is_empty() && lacks_rpc(&error) => Ok(LONG_PAUSE),
+            Err(error) => Err(error),
+            Ok(_) if rows.is_empty() => Ok(PAUSE),
+            Ok(_) => {
+                abandoned::set_told(&self.pool, rows).await?;
+                Ok(Duration::ZERO)
+            }
+        }
     }
 
     async fn keep_asking(&self, participant: &str, peer: Option<&Peer>) {
@@ -145,16 +173,19 @@ impl Waits {
                 .bind(first)
                 .bind(PAGE)
                 .bind(TIME_IS_UP)
-                .bind(CALL_QUEUED);
+                .bind(CALL_QUEUED)
+                .bind(&self.kinds);
             let page: Vec<(Uuid, Uuid, Option<String>)> = page.fetch_all(&self.pool).await?;
             from = (page.last()).and_then(|it| next_subject(it.0));
             let asleep = page.into_iter().filter_map(|it| Some((it.1, it.2?)));
             let (saga_ids, command_ids): (Vec<_>, Vec<_>) = asleep.unzip();
             let ended = match peer {
                 _ if saga_ids.is_empty() => continue,
-                None => ended(self.pool.clone(), saga_ids, command_ids).await?,
+                None => ended(self.pool.clone(), self.routes.name, saga_ids, command_ids).await?,
                 Some(peer) => {
-                    let request = peer.request(pb::GetEndedWaitsRequest { command_ids }, DEADLINE);
+                    let mut request =
+                        peer.request(pb::GetEndedWaitsRequest { command_ids }, DEADLINE);
+                    set_orchestrator(request.metadata_mut(), self.routes.name);
                     let mut client = WaitServiceClient::new(peer.channel());
                     timeout(LIMIT, client.get_ended_waits(request))
                         .await??
@@ -181,6 +212,7 @@ fn saga_of(command_id: &str) -> Option<Uuid> {
 /// Those of the commands that have an outcome in this database, or for which nothing happens until they are repeated.
 async fn ended(
     pool: PgPool,
+    orchestrator: &str,
     saga_ids: Vec<Uuid>,
     command_ids: Vec<String>,
 ) -> Result<Vec<String>, BoxError> {
@@ -191,12 +223,15 @@ async fn ended(
           WHERE EXISTS (
                 SELECT FROM command_guards AS own WHERE saga_id = it.saga_id AND command_id = it.command_id AND (
                        outcome IS NOT NULL OR NOT (undone
-                    OR EXISTS (SELECT FROM tercet_queued_calls WHERE (saga_id, step) = (own.saga_id, own.step) OFFSET 0)
+                    OR EXISTS (SELECT FROM tercet_queued_calls WHERE (saga_id, step, orchestrator) = (own.saga_id, own.step, $3) OFFSET 0)
                     OR EXISTS (SELECT FROM waiting_commands WHERE (saga_id, step) = (own.saga_id, own.step) OFFSET 0)
                     OR EXISTS (SELECT FROM outside_calls WHERE (saga_id, step) = (own.saga_id, own.step) AND running_until > now() OFFSET 0)))
                 OFFSET 0)",
     );
-    let query = query.bind(saga_ids).bind(command_ids);
+    let query = query
+        .bind(saga_ids)
+        .bind(command_ids)
+        .bind(orchestrator.to_owned());
     let read = async move {
         let mut tx = begin_for(&pool, 1, Duration::ZERO).await?;
         query.fetch_all(&mut *tx).await
@@ -211,7 +246,10 @@ fn lacks_rpc(error: &BoxError) -> bool {
 }
 
 /// The participant's side.
-pub(crate) struct Server(pub(crate) PgPool);
+pub(crate) struct Server {
+    pub(crate) name: &'static str,
+    pub(crate) pool: PgPool,
+}
 
 #[tonic::async_trait]
 impl WaitService for Server {
@@ -228,11 +266,17 @@ impl WaitService for Server {
         let mut violations = FieldViolations::default();
         let steps = violations.take("steps", steps.collect::<Result<(Vec<_>, Vec<_>), _>>());
         let (saga_ids, steps) = complete(steps, violations)?;
-        let stored = durable(
-            "abandoned.store",
-            abandoned::store(&self.0, &saga_ids, &steps, None),
-        );
-        stored.await.map_err(|error| unavailable(ERRORS, &error))?;
+        let store = async {
+            if !steps.is_empty() {
+                let insert = abandoned::store(&self.pool, &saga_ids, &steps, None);
+                durable("abandoned.store", insert).await?;
+            }
+            match orchestrator(call.metadata()) {
+                "" => Ok(()),
+                name => abandoned::set_reported(&self.pool, self.name, name).await,
+            }
+        };
+        store.await.map_err(|error| unavailable(ERRORS, &error))?;
         Ok(Response::new(pb::AbandonStepsResponse::default()))
     }
 
@@ -240,12 +284,18 @@ impl WaitService for Server {
         &self,
         call: Request<pb::GetEndedWaitsRequest>,
     ) -> Result<Response<pb::GetEndedWaitsResponse>, Status> {
-        let command_ids = call.into_inner().command_ids;
+        let (metadata, _, pb::GetEndedWaitsRequest { command_ids, .. }) = call.into_parts();
         let saga_ids: Option<Vec<_>> = command_ids.iter().map(|id| saga_of(id)).collect();
         let saga_ids = saga_ids.ok_or("each must be a command's id");
         let mut violations = FieldViolations::default();
         let saga_ids = complete(violations.take("command_ids", saga_ids), violations)?;
-        let ended = ended(self.0.clone(), saga_ids, command_ids).await;
+        let ended = ended(
+            self.pool.clone(),
+            orchestrator(&metadata),
+            saga_ids,
+            command_ids,
+        )
+        .await;
         let command_ids = ended.map_err(|error| unavailable(ERRORS, &*error))?;
         Ok(Response::new(pb::GetEndedWaitsResponse { command_ids }))
     }

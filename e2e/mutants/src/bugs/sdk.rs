@@ -134,8 +134,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a failed report of an abandoned step counts",
         file: "libs/sdk/src/waits.rs",
-        before: "client.abandon_steps(request)).await??;",
-        after: "client.abandon_steps(request)).await.ok();",
+        before: "Err(error) => Err(error),",
+        after: "Err(_) => Ok(abandoned::set_told(&self.pool, rows).await.map(|()| PAUSE)?),",
         test: It("lender::abandoned::skipped_undo_ends_the_wait_although_the_first_report_fails"),
     },
     Bug {
@@ -175,10 +175,31 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a call that was put off holds back no other",
-        file: "libs/sdk/src/participant/queue.rs",
-        before: "CASE WHEN $3 THEN now() ELSE until END",
-        after: "CASE WHEN $3 THEN now() ELSE now() END",
+        file: "libs/sdk/src/participant/pace.rs",
+        before: "CASE WHEN NOT $3 THEN until END",
+        after: "CASE WHEN NOT $3 THEN now() END",
         test: It("market::limits::not_now_counts_no_error_and_holds_back_the_other_calls"),
+    },
+    Bug {
+        name: "one seller's pause holds back all calls",
+        file: "libs/sdk/src/participant/pace.rs",
+        before: "pause.min(PAUSE_OF_OTHERS_MAX)",
+        after: "pause.max(PAUSE_OF_OTHERS_MAX)",
+        test: It("market::queue::many_payouts_of_a_blocked_seller_stall_no_other"),
+    },
+    Bug {
+        name: "a queued call is made without a report from its orchestrator",
+        file: "libs/sdk/src/participant/queue.rs",
+        before: "interval '3 s'",
+        after: "interval '3 h'",
+        test: It("market::moves::participant_that_was_down_does_not_pay_a_skipped_payout"),
+    },
+    Bug {
+        name: "each repeat of a queued call counts its last error",
+        file: "libs/sdk/src/participant/system.rs",
+        before: "(Some(failed), None) = (&step.failed, step.queued)",
+        after: "(Some(failed), _) = (&step.failed, step.queued)",
+        test: It("market::queue::error_of_a_queued_call_counts_once_among_replicas"),
     },
     Bug {
         name: "a call that was put off hides an earlier error",

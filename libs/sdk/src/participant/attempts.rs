@@ -36,7 +36,7 @@ use super::{
     ends::{End, Ending},
     handler::OutsideCall,
     host::{Answer, Route},
-    queue::{self, QueuedCall},
+    queue::QueuedCall,
     request::{Failed, Request},
     rules::{Next, is_refusal_final},
     store::{self, Step},
@@ -161,17 +161,17 @@ impl Attempt {
         let reply = around("outside.call", self.call()).await;
         let System {
             host,
-            name,
             pace,
             has_work,
             has_backlog,
             ..
         } = &*self.system;
         let pause = reply.as_ref().err().and_then(Error::pause);
-        let pause = pause.map(|wanted| wanted.max(PAUSE_MIN).min(pace.pause_max));
+        let pause_max = self.caller.outside.pace.pause_max;
+        let pause = pause.map(|wanted| wanted.max(PAUSE_MIN).min(pause_max));
         // Before the permit is free, so that the next call sees the pause.
         if let Some(pause) = pause
-            && let Err(error) = queue::pause(&host.pool, name, pause, self.call.put_offs > 0).await
+            && let Err(error) = pace.pause(&host.pool, pause, self.call.put_offs > 0).await
         {
             tracing::warn!(%error, "cannot pause the calls to a system");
         }

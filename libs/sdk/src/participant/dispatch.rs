@@ -20,7 +20,7 @@ use tokio::time::timeout;
 use super::{
     attempts::{Attempt, Plan},
     host::Answer,
-    queue::{self, End},
+    queue::{self, End, Queue},
     store,
     system::{System, Systems},
 };
@@ -104,9 +104,8 @@ impl System {
         let Some(permits) = permits.into_iter().max() else {
             return Ok(LOOK_EVERY);
         };
-        let next = async {
-            queue::next_turn(&mut *acquire(&self.host.pool).await?, &self.name, &handlers).await
-        };
+        let queue = self.queue(&handlers);
+        let next = async { queue.next_turn(&mut *acquire(&self.host.pool).await?).await };
         match self
             .stop
             .run_until_cancelled(Box::pin(next))
@@ -116,9 +115,6 @@ impl System {
         {
             Some(Duration::ZERO) => {}
             pause => {
-                if pause > Some(self.pace.interval + LOOK_EVERY) {
-                    queue::correct_rate(&self.host.pool, &self.name, self.pace.interval).await?;
-                }
                 self.has_backlog
                     .store(handlers.len() < self.callers.len(), SeqCst);
                 return Ok(pause.unwrap_or(LOOK_EVERY));
@@ -130,7 +126,7 @@ impl System {
             1
         };
         let mut tx = self.host.participant.begin(1).await?;
-        let taken = self.take(&mut tx, &handlers, limit, order).await;
+        let taken = self.take(&mut tx, &queue, limit, order).await;
         let taken = tx.commit("outside.begin", taken).await;
         match &taken {
             Ok(_) => wrote(WORK),
@@ -143,11 +139,11 @@ impl System {
     async fn take(
         self: &Arc<Self>,
         tx: &mut Transaction,
-        handlers: &[&str],
+        queue: &Queue<'_>,
         limit: usize,
         order: &mut Order,
     ) -> Result<bool> {
-        let calls = queue::lock_next(tx.conn(), &self.name, handlers, (order.end(), limit)).await?;
+        let calls = queue.lock_next(tx.conn(), order.end(), limit).await?;
         let commands: Vec<_> = calls.iter().map(|call| call.request.command()).collect();
         let steps = store::read_steps(tx.conn(), &commands).await?;
         let (mut attempts, mut answers, mut taken) = (Vec::new(), Vec::new(), Vec::new());
@@ -163,13 +159,10 @@ impl System {
             let span = in_trace(span, call.traceparent.as_deref());
             match Plan::of(&call.request, &step) {
                 Plan::Call => {
-                    let interval = self.pace.interval;
                     let Some(permit) = caller.permit() else {
                         continue;
                     };
-                    if !interval.is_zero()
-                        && !queue::take_turn(tx.conn(), &self.name, interval).await?
-                    {
+                    if !self.pace.take_turn(tx.conn()).await? {
                         continue;
                     }
                     attempts.push(Attempt::new(self, caller, call, &span, &step, permit));

@@ -13,6 +13,7 @@ mod handler;
 mod host;
 mod in_flight;
 mod outside;
+mod pace;
 mod queue;
 pub(crate) mod request;
 mod rules;

@@ -10,7 +10,7 @@ const CALLS_MAX: usize = 16;
 /// A lease of this length still fits into PostgreSQL's timestamps.
 const TIMEOUT_MAX: Duration = Duration::from_hours(24);
 
-/// A wrong header must not stop all calls, and their undos, for good.
+/// A wrong header must not stop a call for good.
 const PAUSE_MAX: Duration = Duration::from_hours(1);
 
 /// Handlers that share one of these have one queue.

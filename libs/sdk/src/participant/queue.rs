@@ -1,32 +1,38 @@
-//! The rows of the calls that wait, and of each system's pace. A writer of a call's row locks its step's guard first.
+//! The rows of the calls that wait. A writer of a call's row locks its step's guard first.
 
 use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 use sqlx::{
-    AssertSqlSafe, PgConnection, PgPool, Postgres, Row as _,
+    AssertSqlSafe, FromRow as _, PgConnection, Postgres, Row as _,
     postgres::{PgArguments, PgRow},
     query::Query,
     types::Json,
 };
-use tercet_crash_point::durable;
 use tercet_participant::{CommandKey, Direction, OpenCommand};
 use tercet_statements::Statement;
 use uuid::Uuid;
 
 use super::{
+    pace::SharedPace,
     request::{Follows, Request},
     store::keys,
 };
 
-/// For each of the handlers `$2`, the calls that were put off and the others, with the time from which the system `$1`
-/// takes them.
+/// The parts of a queue from which the service `$1` may take calls for its handlers `$2`, each with the time from which
+/// it may. `$3` and `$4` are the handlers and the interval of [the pace](super::pace).
+///
+/// Another service's sagas may have abandoned their calls, so those wait unless it has [just reported](crate::abandoned).
 const CLASSES: &str = "
-    SELECT handler, was_put_off,
-           coalesce((SELECT CASE WHEN was_put_off THEN greatest(next_call, next_repeat) ELSE next_call END
-                       FROM tercet_paces WHERE system = $1), '-infinity') AS opens
-      FROM unnest($2::text[]) AS handler, unnest('{f,t}'::boolean[]) AS was_put_off";
-const IN_CLASS: &str = "(call.handler, call.put_offs > 0) = (class.handler, class.was_put_off)";
+    SELECT handler, orchestrator, was_put_off,
+           coalesce((SELECT max(greatest(last_call + make_interval(secs => $4), next_call, CASE WHEN was_put_off THEN next_repeat END))
+                       FROM tercet_paces WHERE handler = ANY ($3)), '-infinity') AS opens
+      FROM unnest($2::text[]) AS handler, unnest('{f,t}'::boolean[]) AS was_put_off, LATERAL (
+           SELECT $1::text UNION
+           SELECT unnest(ARRAY(SELECT name FROM tercet_orchestrators
+                                WHERE participant = $1 AND reported_at > statement_timestamp() - interval '3 s') || ''::text)
+            WHERE split_part(handler, '/', 1) = $1) AS served (orchestrator)";
+const IN_CLASS: &str = "(call.handler, call.orchestrator, call.put_offs > 0) = (class.handler, class.orchestrator, class.was_put_off)";
 /// So many calls may be locked by other transactions before the rest of the queue waits for them.
 const LOCKED_MAX: usize = 32;
 
@@ -34,6 +40,7 @@ const LOCKED_MAX: usize = 32;
 #[derive(Clone)]
 pub(super) struct QueuedCall {
     pub(super) handler: String,
+    pub(super) orchestrator: String,
     pub(super) request: Request,
     pub(super) traceparent: Option<String>,
     /// Its saga no longer asks, so it must be told of an error.
@@ -88,11 +95,13 @@ impl QueuedCall {
             subject_id: stored.subject_id,
             payload: stored.payload,
             follows: stored.follows,
+            orchestrator: None,
             is_first: false,
             begin_by: time_left.and_then(|left| Instant::now().checked_add(seconds(left))),
         };
         Ok(Self {
             handler: row.try_get("handler")?,
+            orchestrator: row.try_get("orchestrator")?,
             request,
             traceparent: stored.traceparent,
             is_asleep: row.try_get("is_asleep")?,
@@ -119,15 +128,15 @@ pub(super) fn add(statement: &mut Statement, calls: &[QueuedCall]) {
     let upsert = statement.with(
         "calls_queued AS (
              INSERT INTO tercet_queued_calls AS old
-             SELECT saga_id, step, direction, handler,
+             SELECT saga_id, step, direction, handler, orchestrator,
                     clock_timestamp() + greatest(make_interval(secs => pause), least((now() - to_timestamp(coalesce(since, extract(epoch FROM now())))) / 60, '1 hour')),
                     request, clock_timestamp() + make_interval(secs => time_left), is_asleep, put_offs,
                     CASE WHEN put_offs > 0 THEN coalesce(to_timestamp(since), now()) END
-               FROM unnest($1::uuid[], $2::text[], $3::text[], $4::text[], $5::jsonb[], $6::float8[], $7::bool[], $8::int[], $9::float8[], $10::float8[])
-                    AS it (saga_id, step, direction, handler, request, time_left, is_asleep, put_offs, since, pause)
+               FROM unnest($1::uuid[], $2::text[], $3::text[], $4::text[], $5::jsonb[], $6::float8[], $7::bool[], $8::int[], $9::float8[], $10::float8[], $11::text[])
+                    AS it (saga_id, step, direction, handler, request, time_left, is_asleep, put_offs, since, pause, orchestrator)
                  ON CONFLICT (saga_id, step) DO UPDATE
-                SET (direction, handler, request, begin_by, is_asleep)
-                  = (excluded.direction, excluded.handler, excluded.request, excluded.begin_by, excluded.is_asleep),
+                SET (direction, handler, orchestrator, request, begin_by, is_asleep)
+                  = (excluded.direction, excluded.handler, excluded.orchestrator, excluded.request, excluded.begin_by, excluded.is_asleep),
                     (turn, put_offs, put_off_since) = (
                         SELECT old.turn, old.put_offs, old.put_off_since WHERE old.direction = excluded.direction UNION ALL
                         SELECT excluded.turn, 0, NULL WHERE old.direction <> excluded.direction))",
@@ -142,7 +151,8 @@ pub(super) fn add(statement: &mut Statement, calls: &[QueuedCall]) {
         .bind(column(calls, |call| call.is_asleep))
         .bind(column(calls, |call| call.put_offs))
         .bind(column(calls, |call| call.put_off_since))
-        .bind(column(calls, |call| call.pause.as_secs_f64()));
+        .bind(column(calls, |call| call.pause.as_secs_f64()))
+        .bind(column(calls, |call| &*call.orchestrator));
 }
 
 pub(super) fn remove(statement: &mut Statement, commands: &[OpenCommand]) {
@@ -171,40 +181,6 @@ pub(super) async fn lock_steps(
     lock.bind(sagas).bind(steps).fetch_all(conn).await
 }
 
-/// Returns whether the system takes a new call now, and none waits before it.
-pub(super) async fn is_open(
-    conn: &mut PgConnection,
-    system: &str,
-    handlers: &[&str],
-) -> sqlx::Result<bool> {
-    let sql = format!(
-        "SELECT bool_and(CASE WHEN opens > statement_timestamp() THEN was_put_off ELSE
-                    (SELECT turn FROM tercet_queued_calls AS call WHERE {IN_CLASS} ORDER BY turn LIMIT 1) <= statement_timestamp() IS NOT TRUE END)
-           FROM ({CLASSES}) AS class"
-    );
-    let query = sqlx::query_scalar(AssertSqlSafe(sql));
-    query.bind(system).bind(handlers).fetch_one(conn).await
-}
-
-/// Returns the time until a call of these handlers may begin, or `None` if none waits.
-pub(super) async fn next_turn(
-    conn: &mut PgConnection,
-    system: &str,
-    handlers: &[&str],
-) -> sqlx::Result<Option<Duration>> {
-    let sql = format!(
-        "SELECT extract(epoch FROM min(greatest(turn, opens)) - clock_timestamp())::float8 FROM ({CLASSES}) AS class,
-                LATERAL (SELECT turn FROM tercet_queued_calls AS call WHERE {IN_CLASS} ORDER BY turn LIMIT 1) AS first"
-    );
-    let query = sqlx::query_scalar::<_, Option<f64>>(AssertSqlSafe(sql));
-    Ok(query
-        .bind(system)
-        .bind(handlers)
-        .fetch_one(conn)
-        .await?
-        .map(seconds))
-}
-
 /// An end of the queue.
 #[derive(Clone, Copy)]
 pub(super) enum End {
@@ -212,97 +188,80 @@ pub(super) enum End {
     Newest,
 }
 
-/// Locks the steps of up to `limit` calls whose turn has come, and returns those calls.
-pub(super) async fn lock_next(
-    conn: &mut PgConnection,
-    system: &str,
-    handlers: &[&str],
-    (end, limit): (End, usize),
-) -> sqlx::Result<Vec<QueuedCall>> {
-    let order = match end {
-        End::Oldest => "ORDER BY turn",
-        End::Newest => "ORDER BY turn DESC",
-    };
-    let sql = format!(
-        "WITH due AS MATERIALIZED (
-             SELECT first.* FROM ({CLASSES}) AS class, LATERAL (
-                    SELECT saga_id, step, turn FROM tercet_queued_calls AS call
-                     WHERE {IN_CLASS} AND turn <= statement_timestamp() {order} LIMIT $3 + {LOCKED_MAX}) AS first
-              WHERE opens <= statement_timestamp() {order})
-         SELECT saga_id, step FROM due, LATERAL (
-                SELECT FROM command_guards WHERE (saga_id, step, direction) = (due.saga_id, due.step, 'FORWARD')
-                   FOR UPDATE SKIP LOCKED) AS guard LIMIT $3"
-    );
-    let lock = sqlx::query_as(AssertSqlSafe(sql))
-        .bind(system)
-        .bind(handlers);
-    let limit = i64::try_from(limit).unwrap_or(1);
-    let locked: Vec<(Uuid, String)> = lock.bind(limit).fetch_all(&mut *conn).await?;
-    let (sagas, steps): (Vec<_>, Vec<_>) = locked.into_iter().unzip();
-    // A second statement, because another replica may have taken a call since the snapshot of the first.
-    let read = sqlx::query(
-        "SELECT call.*, extract(epoch FROM begin_by - clock_timestamp())::float8 AS time_left,
-                extract(epoch FROM put_off_since)::float8 AS since
-           FROM unnest($1::uuid[], $2::text[]) AS it (saga_id, step), LATERAL (
-                SELECT * FROM tercet_queued_calls WHERE (saga_id, step) = (it.saga_id, it.step) LIMIT 1) AS call
-          WHERE turn <= statement_timestamp()",
-    );
-    let rows = read.bind(sagas).bind(steps).fetch_all(conn).await?;
-    rows.iter().map(QueuedCall::from_row).collect()
+/// The calls to one system that wait for some of its handlers.
+pub(super) struct Queue<'a> {
+    pub(super) service: &'a str,
+    pub(super) handlers: &'a [&'a str],
+    pub(super) pace: &'a SharedPace,
 }
 
-/// Takes the next turn of a system with a rate. Returns false if another replica has taken it.
-pub(super) async fn take_turn(
-    conn: &mut PgConnection,
-    system: &str,
-    interval: Duration,
-) -> sqlx::Result<bool> {
-    let upsert = sqlx::query(
-        "INSERT INTO tercet_paces AS pace VALUES ($1, clock_timestamp() + make_interval(secs => $2), now())
-             ON CONFLICT (system) DO UPDATE SET next_call = clock_timestamp() + make_interval(secs => $2)
-          WHERE pace.next_call <= clock_timestamp()",
-    );
-    let taken = upsert.bind(system).bind(interval.as_secs_f64());
-    Ok(taken.execute(conn).await?.rows_affected() == 1)
-}
+impl Queue<'_> {
+    /// `sql` has [`CLASSES`].
+    fn query(&self, sql: String) -> Query<'_, Postgres, PgArguments> {
+        let query = sqlx::query(AssertSqlSafe(sql));
+        let query = query.bind(self.service).bind(self.handlers);
+        query
+            .bind(&self.pace.handlers)
+            .bind(self.pace.interval.as_secs_f64())
+    }
 
-/// Shortens a wait that a deployment with a lower rate has set. A pause stays.
-pub(super) async fn correct_rate(
-    pool: &PgPool,
-    system: &str,
-    interval: Duration,
-) -> sqlx::Result<()> {
-    let update = sqlx::query(
-        "UPDATE tercet_paces SET next_call = greatest(next_repeat, clock_timestamp() + make_interval(secs => $2))
-          WHERE system = $1 AND next_call > greatest(next_repeat, clock_timestamp() + make_interval(secs => $2))",
-    );
-    let update = update.bind(system).bind(interval.as_secs_f64());
-    save_pace(pool, update).await
-}
+    /// Returns whether the system takes a new call now, and none waits before it.
+    pub(super) async fn is_open(&self, conn: &mut PgConnection) -> sqlx::Result<bool> {
+        let query = self.query(format!(
+            "SELECT bool_and(CASE WHEN opens > statement_timestamp() THEN was_put_off ELSE
+                        (SELECT turn FROM tercet_queued_calls AS call WHERE {IN_CLASS} ORDER BY turn LIMIT 1) <= statement_timestamp() IS NOT TRUE END)
+               FROM ({CLASSES}) AS class"
+        ));
+        query.fetch_one(conn).await?.try_get(0)
+    }
 
-/// Holds back the calls to a system after a "not now". If that call was put off before, the cause may be its own, so
-/// only calls like it wait.
-pub(super) async fn pause(
-    pool: &PgPool,
-    system: &str,
-    pause: Duration,
-    is_repeat: bool,
-) -> sqlx::Result<()> {
-    let upsert = sqlx::query(
-        "INSERT INTO tercet_paces AS pace SELECT $1, CASE WHEN $3 THEN now() ELSE until END, until
-           FROM (SELECT clock_timestamp() + make_interval(secs => $2) AS until) AS it
-             ON CONFLICT (system) DO UPDATE
-            SET next_call = greatest(pace.next_call, excluded.next_call), next_repeat = greatest(pace.next_repeat, excluded.next_repeat)",
-    );
-    let upsert = upsert
-        .bind(system)
-        .bind(pause.as_secs_f64())
-        .bind(is_repeat);
-    save_pace(pool, upsert).await
-}
+    /// Returns the time until a call may begin, or `None` if none waits.
+    pub(super) async fn next_turn(
+        &self,
+        conn: &mut PgConnection,
+    ) -> sqlx::Result<Option<Duration>> {
+        let query = self.query(format!(
+            "SELECT extract(epoch FROM min(greatest(turn, opens)) - clock_timestamp())::float8 FROM ({CLASSES}) AS class,
+                    LATERAL (SELECT turn FROM tercet_queued_calls AS call WHERE {IN_CLASS} ORDER BY turn LIMIT 1) AS first"
+        ));
+        let pause: Option<f64> = query.fetch_one(conn).await?.try_get(0)?;
+        Ok(pause.map(seconds))
+    }
 
-async fn save_pace(pool: &PgPool, change: Query<'_, Postgres, PgArguments>) -> sqlx::Result<()> {
-    durable("outside.pause", change.execute(pool))
-        .await
-        .map(drop)
+    /// Locks the steps of up to `limit` calls whose turn has come, and returns those calls.
+    pub(super) async fn lock_next(
+        &self,
+        conn: &mut PgConnection,
+        end: End,
+        limit: usize,
+    ) -> sqlx::Result<Vec<QueuedCall>> {
+        let order = match end {
+            End::Oldest => "ORDER BY turn",
+            End::Newest => "ORDER BY turn DESC",
+        };
+        let lock = self.query(format!(
+            "WITH due AS MATERIALIZED (
+                 SELECT first.* FROM ({CLASSES}) AS class, LATERAL (
+                        SELECT saga_id, step, turn FROM tercet_queued_calls AS call
+                         WHERE {IN_CLASS} AND turn <= statement_timestamp() {order} LIMIT $5 + {LOCKED_MAX}) AS first
+                  WHERE opens <= statement_timestamp() {order})
+             SELECT saga_id, step FROM due, LATERAL (
+                    SELECT FROM command_guards WHERE (saga_id, step, direction) = (due.saga_id, due.step, 'FORWARD')
+                       FOR UPDATE SKIP LOCKED) AS guard LIMIT $5"
+        ));
+        let lock = lock.bind(i64::try_from(limit).unwrap_or(1));
+        let lock = lock.try_map(|row| <(Uuid, String)>::from_row(&row));
+        let (sagas, steps): (Vec<_>, Vec<_>) =
+            lock.fetch_all(&mut *conn).await?.into_iter().unzip();
+        // A second statement, because another replica may have taken a call since the snapshot of the first.
+        let read = sqlx::query(
+            "SELECT call.*, extract(epoch FROM begin_by - clock_timestamp())::float8 AS time_left,
+                    extract(epoch FROM put_off_since)::float8 AS since
+               FROM unnest($1::uuid[], $2::text[]) AS it (saga_id, step), LATERAL (
+                    SELECT * FROM tercet_queued_calls WHERE (saga_id, step) = (it.saga_id, it.step) LIMIT 1) AS call
+              WHERE turn <= statement_timestamp()",
+        );
+        let rows = read.bind(sagas).bind(steps).fetch_all(conn).await?;
+        rows.iter().map(QueuedCall::from_row).collect()
+    }
 }

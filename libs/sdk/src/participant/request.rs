@@ -7,6 +7,7 @@ use tercet_error_chain::redact;
 use tercet_grpc_status::Reason;
 use tercet_participant::{Ack, CommandKey, Direction, OpenCommand};
 use tercet_saga::{CALL_PUT_OFF, CALL_QUEUED, CALL_STORED};
+use tonic::metadata::MetadataMap;
 use uuid::Uuid;
 
 use crate::error::Error;
@@ -23,6 +24,21 @@ pub(crate) const QUEUED: &str = "tercet-queued";
 pub(crate) const IS_COMPLETE: &str = "tercet-is-complete";
 /// The metadata of a request that has [`Request::begin_by`], in milliseconds from now.
 pub(crate) const BEGIN_WITHIN: &str = "tercet-begin-within-ms";
+/// The metadata with the name of the service that runs the sagas.
+const ORCHESTRATOR: &str = "tercet-orchestrator";
+
+/// Names this service in a call to a participant.
+pub(crate) fn set_orchestrator(metadata: &mut MetadataMap, name: &str) {
+    if let Ok(name) = name.parse() {
+        metadata.insert(ORCHESTRATOR, name);
+    }
+}
+
+/// Returns the caller's name, which is empty if it has given none.
+pub(crate) fn orchestrator(metadata: &MetadataMap) -> &str {
+    let name = metadata.get(ORCHESTRATOR);
+    name.and_then(|name| name.to_str().ok()).unwrap_or_default()
+}
 
 #[derive(Clone)]
 pub(crate) struct Request {
@@ -32,6 +48,8 @@ pub(crate) struct Request {
     /// As JSON.
     pub(crate) payload: String,
     pub(crate) follows: Follows,
+    /// The name of its sender, if that is another service.
+    pub(crate) orchestrator: Option<String>,
     /// It is known to be the first send of a forward command.
     pub(crate) is_first: bool,
     /// No first outside call begins after this time.

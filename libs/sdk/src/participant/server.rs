@@ -21,7 +21,7 @@ use super::{
     commands::Commands,
     request::{
         BEGIN_WITHIN, Failed, Follows, HANDLER_FAILED, IS_COMPLETE, NoAck, QUEUED, REFUSAL,
-        RESULT_UNKNOWN, Request, Response,
+        RESULT_UNKNOWN, Request, Response, orchestrator,
     },
 };
 use crate::{restore, retention};
@@ -69,6 +69,7 @@ impl ParticipantService for Server {
         }
         let within = call.metadata().get(BEGIN_WITHIN);
         let within = within.and_then(|millis| millis.to_str().ok()?.parse().ok());
+        let orchestrator = Some(orchestrator(call.metadata()).to_owned());
         let payload = call.into_inner().payload;
         let request = Request {
             key,
@@ -76,6 +77,7 @@ impl ParticipantService for Server {
             subject_id,
             payload,
             follows: Follows::Unknown,
+            orchestrator,
             is_first: false,
             begin_by: within
                 .and_then(|millis| Instant::now().checked_add(Duration::from_millis(millis))),

@@ -17,8 +17,9 @@ use super::{
     execute::Admitted,
     handler::{Named, State},
     host::{Answer, Host},
-    outside::{Outside, Pace},
-    queue::{self, QueuedCall},
+    outside::Outside,
+    pace::SharedPace,
+    queue::{self, Queue, QueuedCall},
     request::{Queued, Request, Response},
     store::{self, Step},
 };
@@ -29,10 +30,10 @@ use crate::error::Result;
 pub(crate) struct Systems(pub(super) Vec<Arc<System>>);
 
 pub(super) struct System {
-    /// The first of its handlers' keys. An `Outside` has no name.
-    pub(super) name: String,
+    /// The name of this service.
+    service: &'static str,
     pub(super) callers: Vec<Arc<Caller>>,
-    pub(super) pace: Arc<Pace>,
+    pub(super) pace: SharedPace,
     pub(super) host: Host,
     /// After this, no attempt begins.
     pub(super) stop: CancellationToken,
@@ -45,7 +46,7 @@ pub(super) struct System {
 
 /// A handler that calls another system.
 pub(super) struct Caller {
-    /// Its name in the queue. Two services in one database may have participants of the same name.
+    /// Its name in the queue, which stays the same if its participant becomes a service.
     pub(super) key: String,
     pub(super) named: Named,
     pub(super) outside: Outside,
@@ -55,14 +56,14 @@ pub(super) struct Caller {
 impl Systems {
     /// Takes all handlers of the service, each with its participant's state.
     pub(crate) fn new<'a>(
-        service: &str,
+        service: &'static str,
         handlers: impl Iterator<Item = (&'a Named, State)>,
         host: &Host,
         stop: &CancellationToken,
     ) -> Self {
         let caller = |(named, state): (&Named, State)| {
             Some(Arc::new(Caller {
-                key: format!("{service}/{}/{}", named.declared_for, named.name),
+                key: format!("{}/{}", named.declared_for, named.name),
                 outside: named.outside.clone()?,
                 named: named.clone(),
                 state,
@@ -77,10 +78,14 @@ impl Systems {
         while let Some(first) = callers.first().cloned() {
             let pace = Arc::clone(&first.outside.pace);
             let own = callers.extract_if(.., |caller| Arc::ptr_eq(&caller.outside.pace, &pace));
+            let own: Vec<_> = own.collect();
             systems.push(Arc::new(System {
-                name: first.key.clone(),
-                callers: own.collect(),
-                pace,
+                service,
+                pace: SharedPace {
+                    handlers: own.iter().map(|caller| caller.key.clone()).collect(),
+                    interval: pace.interval,
+                },
+                callers: own,
                 host: host.clone(),
                 stop: stop.clone(),
                 ends: ends.clone(),
@@ -134,7 +139,7 @@ impl System {
 
         let (mut attempts, mut calls, mut answers) = (Vec::new(), Vec::new(), Vec::new());
         for ((job, response), step) in open.into_iter().zip(steps) {
-            let (mut is_queued, call) = (false, caller.call(job, &step));
+            let (mut is_queued, call) = (false, self.call(caller, job, &step));
             match Plan::of(&job.item, &step) {
                 Plan::Leave => {}
                 Plan::Reply(reply) => answers.push(Answer::outside(job, reply)),
@@ -175,18 +180,22 @@ impl System {
         let handlers: Vec<&str> = self.callers.iter().map(|caller| &*caller.key).collect();
         Ok(self.pace.interval.is_zero()
             && !self.stop.is_cancelled()
-            && queue::is_open(tx.conn(), &self.name, &handlers).await?)
-    }
-}
-
-impl Caller {
-    pub(super) fn permit(&self) -> Option<tokio::sync::OwnedSemaphorePermit> {
-        Arc::clone(&self.outside.permits).try_acquire_owned().ok()
+            && self.queue(&handlers).is_open(tx.conn()).await?)
     }
 
-    fn call(&self, job: &Job<Request>, step: &Step) -> QueuedCall {
+    pub(super) fn queue<'a>(&'a self, handlers: &'a [&'a str]) -> Queue<'a> {
+        Queue {
+            service: self.service,
+            handlers,
+            pace: &self.pace,
+        }
+    }
+
+    fn call(&self, caller: &Caller, job: &Job<Request>, step: &Step) -> QueuedCall {
+        let orchestrator = job.item.orchestrator.as_deref();
         QueuedCall {
-            handler: self.key.clone(),
+            handler: caller.key.clone(),
+            orchestrator: orchestrator.unwrap_or(self.service).to_owned(),
             request: job.item.clone(),
             traceparent: job.span.in_scope(propagation::current_stored),
             is_asleep: step.queued.is_some(),
@@ -194,5 +203,11 @@ impl Caller {
             put_off_since: None,
             pause: std::time::Duration::ZERO,
         }
+    }
+}
+
+impl Caller {
+    pub(super) fn permit(&self) -> Option<tokio::sync::OwnedSemaphorePermit> {
+        Arc::clone(&self.outside.permits).try_acquire_owned().ok()
     }
 }

@@ -73,6 +73,7 @@ const POINTS: &[(Journey, &str, &[Role], RangeInclusive<u32>)] = &[
     (Cancelled, "saga.send", SAGAS, 4..=6),
     (Cancelled, "participant.execute", HANDLERS, 4..=6),
     (Abandoned, "abandoned.store", &[Participant], 1..=1),
+    (Abandoned, "abandoned.reported", &[Participant], 1..=1),
     (Abandoned, "abandoned.told", &[Orchestrator], 1..=1),
 ];
 

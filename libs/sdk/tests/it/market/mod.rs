@@ -1,7 +1,9 @@
 //! A sale that waits for decisions, calls a courier with a rate limit, and meets other releases.
 
+mod bank;
 mod events;
 mod limits;
+mod moves;
 mod queue;
 mod releases;
 mod restores;
