@@ -11,6 +11,7 @@ use sqlx::PgConnection;
 use tercet_batching::{Batch, Job};
 use tercet_participant::{Ack, Direction, Transaction, lock_step};
 use tercet_statements::solo::{Backend, Interrupted, Lock, Turn};
+use tercet_work::sqlstate;
 use tracing::Instrument as _;
 use uuid::Uuid;
 
@@ -28,6 +29,8 @@ use crate::{
 };
 
 const CRASH_POINT: &str = "participant.execute";
+/// The SQLSTATE of a write in a read-only transaction.
+const READ_ONLY: &str = "25006";
 
 /// An error in here is about one command, and does not fail the others.
 pub(super) type Admitted = std::result::Result<Response, NoAck>;
@@ -77,8 +80,11 @@ impl Batch for Executor {
         let work = |tx, turn: Turn| async move {
             let tx = self.host.participant.adopt(tx);
             match (self.execute_and_commit(tx, &turn, jobs).await, only) {
+                // In the usual order, a handler's `SET TRANSACTION READ ONLY` ends with its savepoint.
                 (Err(error), Some(request))
-                    if turn.lent.is_some() && !store::is_new(&self.host.pool, request).await? =>
+                    if turn.lent.is_some()
+                        && (sqlstate(error.get_ref()).as_deref() == Some(READ_ONLY)
+                            || !store::is_new(&self.host.pool, request).await?) =>
                 {
                     Err(Interrupted::Conflict(error.to_string()).into())
                 }

@@ -238,6 +238,22 @@ async fn local_undo_after_a_failed_statement_keeps_the_isolation_level() {
 }
 
 #[tokio::test]
+async fn handler_may_make_its_transaction_read_only() {
+    let bank = Bank::new("read committed").await;
+    let desk = bank.desk(no_errors(), |_| ()).await;
+    // Alone, a saga moves in its handler's commit, and among others after it.
+    for sagas in [1, 20] {
+        complete::<Plain>(&desk, sagas, "SET TRANSACTION READ ONLY").await;
+    }
+    assert_eq!(
+        bank.count("tercet_sdk.saga_log WHERE entry = 'STEP_ERROR'")
+            .await,
+        0
+    );
+    stop([desk]).await;
+}
+
+#[tokio::test]
 async fn deadlock_is_retried_without_an_error() {
     let bank = Bank::new("read committed").await;
     let (desk, lock) = (bank.desk(no_errors(), |_| ()).await, bank.lock().await);
