@@ -226,7 +226,7 @@ pub struct Outgoing<C> {
     pub epoch: i64,
     /// The W3C trace context that the saga continues.
     pub traceparent: Option<String>,
-    /// For the pivot, this is the saga's [deadline](Saga::DEADLINE). A participant that has not begun the work by then
+    /// Up to the pivot, this is the saga's [deadline](Saga::DEADLINE). A participant that has not begun the work by then
     /// may refuse it.
     pub begin_by: Option<Instant>,
     /// Whether the saga has sent this command before.

@@ -12,7 +12,7 @@ use tercet_saga::{
 };
 use uuid::Uuid;
 
-use super::row::SagaRow;
+use super::row::{SagaRow, corrupt};
 use crate::error::Error;
 
 /// The detail is the step's result as JSON.
@@ -171,12 +171,16 @@ pub(crate) async fn read_histories(
         let last_restore: Option<&str> = history.try_get("last_restore")?;
         let Json::<Vec<Terms>>(terms) = history.try_get("terms")?;
         let Json::<Vec<(String, String)>>(results) = history.try_get("results")?;
-        // A result that is nested too deeply fails where it is used.
-        let parse =
-            |(step, json): (String, String)| Some((step, serde_json::from_str(&json).ok()?));
+        let parse = |(step, json): (String, String)| Ok((step, serde_json::from_str(&json)?));
+        // A condition would take a missing result for a step that has none.
+        let results = results.into_iter().map(parse).collect::<Result<_, _>>();
+        let results = results.unwrap_or_else(|error| {
+            row.state = Err(corrupt(row.saga.saga_id, "results", error));
+            Results::new()
+        });
         row.history = History {
             terms: terms.into_iter().collect(),
-            results: results.into_iter().filter_map(parse).collect(),
+            results,
             is_behind: last_restore == Some(RESTORED),
             former_data,
             left_out: history.try_get("left_out")?,

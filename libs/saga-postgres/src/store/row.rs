@@ -214,7 +214,7 @@ fn number(saga_id: Uuid, column: &'static str, value: i32) -> Result<u32, Error>
     u32::try_from(value).map_err(|error| corrupt(saga_id, column, Box::new(error)))
 }
 
-fn corrupt(saga_id: Uuid, column: &'static str, source: BoxError) -> Error {
+pub(super) fn corrupt(saga_id: Uuid, column: &'static str, source: BoxError) -> Error {
     Error::Corrupt {
         saga_id,
         column,

@@ -104,7 +104,10 @@ impl Transitions {
             }
             change => change?,
         };
-        let (judgement, done) = only(save_all(conn, vec![(change, Span::current())], None).await?)?;
+        let (judgement, done) = only(
+            self.save_all(conn, vec![(change, Span::current())], None)
+                .await?,
+        )?;
         Ok((judgement, Some(done)))
     }
 
@@ -124,23 +127,29 @@ impl Transitions {
             let change = span.in_scope(|| kind.advance(row, input))?;
             changes.push((change, span));
         }
-        let turns_back = changes.iter().any(|(change, _)| change.turns_back());
-        self.check_for_restore(conn, turns_back).await?;
-        save_all(conn, changes, lease).await
+        self.save_all(conn, changes, lease).await
     }
 
-    /// A saga that needs no timeline has passed no [check](Self::restore_check) yet. It must, before it turns back.
-    pub(super) async fn check_for_restore(
+    /// Saves the transitions of locked sagas, then runs their local steps.
+    pub(super) async fn save_all(
         &self,
         conn: &mut PgConnection,
-        turns_back: bool,
-    ) -> Result<(), Error> {
-        if let Some(check) = self.restore_check.filter(|_| turns_back) {
-            sqlx::query(AssertSqlSafe(format!("SELECT {check}")))
-                .execute(conn)
-                .await?;
+        changes: Vec<(Change, Span)>,
+        lease: Option<Lease<'_>>,
+    ) -> Result<Vec<(Judgement, AfterCommit)>, Error> {
+        // A saga that needs no timeline has not passed this check yet. It must, before it turns back.
+        if let Some(check) = self.restore_check
+            && changes.iter().any(|(change, _)| change.turns_back())
+        {
+            let check = sqlx::query(AssertSqlSafe(format!("SELECT {check}")));
+            check.execute(&mut *conn).await?;
         }
-        Ok(())
+        let saves: Vec<&Save> = changes
+            .iter()
+            .filter_map(|(change, _)| change.save.as_ref())
+            .collect();
+        store::save(conn, &saves, lease).await?;
+        run_own_code(conn, changes).await
     }
 
     /// Does what a committed transition asked for. Never blocks: a command that does not fit in the queue
@@ -169,20 +178,6 @@ impl Transitions {
             );
         }
     }
-}
-
-/// Saves the transitions of locked sagas, then runs their local steps.
-pub(super) async fn save_all(
-    conn: &mut PgConnection,
-    changes: Vec<(Change, Span)>,
-    lease: Option<Lease<'_>>,
-) -> Result<Vec<(Judgement, AfterCommit)>, Error> {
-    let saves: Vec<&Save> = changes
-        .iter()
-        .filter_map(|(change, _)| change.save.as_ref())
-        .collect();
-    store::save(conn, &saves, lease).await?;
-    run_own_code(conn, changes).await
 }
 
 /// The result for a slice of one.

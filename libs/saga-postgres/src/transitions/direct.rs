@@ -10,7 +10,7 @@ use tercet_saga::Input;
 use tracing::Span;
 use uuid::Uuid;
 
-use super::advance::{Transitions, save_all};
+use super::advance::Transitions;
 use crate::{
     error::Error,
     participants::OutcomeEvent,
@@ -45,9 +45,7 @@ impl Transitions {
                 Err(error) => return Err(error),
             }
         }
-        let turns_back = changes.iter().any(|(change, _)| change.turns_back());
-        self.check_for_restore(conn, turns_back).await?;
-        let saved = save_all(conn, changes, None).await?.into_iter();
+        let saved = self.save_all(conn, changes, None).await?.into_iter();
         let mut saved = saved.map(|(_, after_commit)| after_commit).peekable();
         let of_saga = |id| saved.next_if(|it| it.saga.saga_id == id);
         Ok(ids.into_iter().map(of_saga).collect())

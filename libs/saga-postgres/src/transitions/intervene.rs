@@ -8,7 +8,7 @@ use sqlx::PgConnection;
 use tercet_saga::{Closing, Input, Judgement};
 use tracing::Span;
 
-use super::advance::{Transitions, only, save_all};
+use super::advance::{Transitions, only};
 use crate::{
     error::Error,
     intervention::{Action, Intervention, Refusal},
@@ -76,7 +76,11 @@ pub(crate) async fn intervene(
         _ if status.is_live() => return Err(refused(Refusal::TurnsBack)),
         _ => return Err(refused(Refusal::Ended)),
     }
-    let (_, after_commit) = only(save_all(conn, vec![(change, Span::current())], None).await?)?;
+    let (_, after_commit) = only(
+        transitions
+            .save_all(conn, vec![(change, Span::current())], None)
+            .await?,
+    )?;
     store::record_intervention(conn, request, name).await?;
     Ok(after_commit)
 }

@@ -223,6 +223,28 @@ impl<R: serde::de::DeserializeOwned + 'static> Saga for Credit<R> {
 }
 
 #[tokio::test]
+async fn unreadable_result_stops_its_saga_before_a_condition() {
+    let (market, id) = (Market::new().await, Uuid::now_v7());
+    let service = market.service().saga::<Credit<Approval>>();
+    let sagas = service.start().await.unwrap();
+    sagas.start::<Credit<Approval>>(id, ()).await.unwrap();
+    done(&sagas, id, START).await;
+    let approval = Outcome::Done(Approval { is_insured: true });
+    let decided = sagas.decide_step(id, Wait::named("approval"), approval);
+    decided.await.unwrap();
+    asleep_at(&sagas, id, "receipt").await;
+
+    let nest = "UPDATE saga_log SET detail = repeat('[', 200) || repeat(']', 200) WHERE (entry, step) = ('STEP_RESULT', 'approval')";
+    sqlx::query(nest).execute(sagas.db()).await.unwrap();
+    expire(&sagas, id).await;
+    let stopped = until(&sagas, id, "it stops", |saga| {
+        saga.stuck_reason.is_some() || saga.status() != Status::Running
+    });
+    assert_eq!(stopped.await.stuck_reason.as_deref(), Some("CORRUPT_ROW"));
+    stop([sagas]).await;
+}
+
+#[tokio::test]
 async fn condition_sees_a_decision_whenever_it_has_come() {
     let market = Market::new().await;
     let sagas = market
