@@ -2,6 +2,7 @@
 //! if a name changes.
 
 mod asleep;
+mod queued;
 mod saga;
 mod venue;
 pub(crate) mod with_bank;
