@@ -17,7 +17,7 @@ use crate::{
     instance::{Direction, Failure, Instance, Status, Wait, command_id, truncate},
     results::Results,
     retry::Jitter,
-    step::{Action, Class, Saga, Step, Undo},
+    step::{Action, Saga, Step, Undo},
     terms::Terms,
 };
 
@@ -310,9 +310,7 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
             direction,
             epoch: self.instance.epoch,
             again,
-            begin_by: self
-                .saga_deadline()
-                .filter(|_| step.class != Class::Retriable),
+            begin_by: self.begin_by(step),
             command,
         }));
         true

@@ -14,18 +14,27 @@ use crate::{
     input::{CALL_QUEUED, Input, Judgement, TIME_IS_UP},
     instance::{Failure, Instance, Status},
     retry::later,
-    step::{Class, Saga},
+    step::{Class, Saga, Step},
     terms::Terms,
 };
 
 impl<S: Saga> TransitionBuilder<'_, S> {
     /// A restored saga has no deadline, because it may have passed its pivot in the lost time.
     pub(crate) fn saga_deadline(&self) -> Option<OffsetDateTime> {
-        let applies = self.instance.status == Status::Running && !self.was_restored;
-        Some(later(
-            self.instance.started_at,
-            self.time_allowed().filter(|_| applies)?,
-        ))
+        self.stated_deadline().filter(|_| !self.was_restored)
+    }
+
+    /// Returns the time after which no step up to the pivot may begin. A saga that is behind keeps that, because it may
+    /// have been undone at that time.
+    pub(crate) fn begin_by(&self, step: &Step<S>) -> Option<OffsetDateTime> {
+        let applies = step.class != Class::Retriable && (self.is_behind || !self.was_restored);
+        self.stated_deadline().filter(|_| applies)
+    }
+
+    fn stated_deadline(&self) -> Option<OffsetDateTime> {
+        let is_running = self.instance.status == Status::Running;
+        let allowed = self.time_allowed().filter(|_| is_running)?;
+        Some(later(self.instance.started_at, allowed))
     }
 
     /// A release can free live sagas from their deadline, but gives none to those that have begun without.

@@ -12,28 +12,35 @@ use tercet_crash_point::durable;
 use tercet_saga::RETRY_INFIX;
 use uuid::Uuid;
 
-/// `untold` is their participant, also a local one, which may become a service.
+/// `untold` is this service with their participant, also a local one, which may become a service.
 pub(crate) async fn store(
     db: impl PgExecutor<'_>,
     saga_ids: &[Uuid],
     steps: &[&str],
-    untold: Option<&str>,
+    untold: Option<(&str, &str)>,
 ) -> sqlx::Result<()> {
     let insert = sqlx::query(
-        "INSERT INTO tercet_abandoned SELECT *, $3 FROM unnest($1::uuid[], $2::text[]) ON CONFLICT DO NOTHING",
+        "INSERT INTO tercet_abandoned SELECT *, $3, $4 FROM unnest($1::uuid[], $2::text[]) ON CONFLICT DO NOTHING",
     );
-    let insert = insert.bind(saga_ids).bind(steps).bind(untold);
+    let (orchestrator, participant) = untold.unzip();
+    let insert = insert.bind(saga_ids).bind(steps);
+    let insert = insert.bind(participant).bind(orchestrator);
     insert.execute(db).await.map(drop)
 }
 
 /// Records that `participant` has all the abandoned steps of `orchestrator`.
+///
+/// In a long outage, the retention may have deleted some. So its calls then leave the queue, and live sagas send theirs again.
 pub(crate) async fn set_reported(
     pool: &PgPool,
     participant: &str,
     orchestrator: &str,
 ) -> sqlx::Result<()> {
     let upsert = sqlx::query(
-        "INSERT INTO tercet_orchestrators VALUES ($1, $2, now())
+        "WITH forgotten AS (
+             DELETE FROM tercet_queued_calls WHERE orchestrator = $2 AND split_part(handler, '/', 1) = $1 AND EXISTS (
+                    SELECT FROM tercet_orchestrators WHERE (participant, name) = ($1, $2) AND reported_at < now() - interval '1 hour'))
+         INSERT INTO tercet_orchestrators VALUES ($1, $2, now())
              ON CONFLICT (participant, name) DO UPDATE SET reported_at = now()",
     );
     let upsert = upsert.bind(participant).bind(orchestrator);
@@ -58,17 +65,20 @@ pub(crate) async fn exists(
 pub(crate) async fn untold(
     pool: &PgPool,
     participant: &str,
+    orchestrator: &str,
     kinds: &[&str],
     limit: i32,
 ) -> sqlx::Result<Vec<(Uuid, String)>> {
     let query = sqlx::query_as(
         "SELECT saga_id, step FROM tercet_abandoned
-          WHERE untold = $1 AND (SELECT kind FROM sagas WHERE id = saga_id) = ANY ($2) ORDER BY saga_id, step LIMIT $3",
+          WHERE untold = $1 AND (orchestrator = $4 OR (SELECT kind FROM sagas WHERE id = saga_id) = ANY ($2))
+          ORDER BY saga_id, step LIMIT $3",
     );
     query
         .bind(participant)
         .bind(kinds)
         .bind(limit)
+        .bind(orchestrator)
         .fetch_all(pool)
         .await
 }

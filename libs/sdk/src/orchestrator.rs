@@ -82,6 +82,8 @@ fn request<S: Saga>(steps: &[Step<S>], sent: &Outgoing<Command>, payload: &Value
 /// Cheap to clone.
 #[derive(Clone)]
 pub(crate) struct Orchestrator {
+    /// The name of this service.
+    pub(crate) name: &'static str,
     pub(crate) transport: Arc<dyn Transport>,
     pub(crate) pool: PgPool,
     pub(crate) solo: Solo,
@@ -325,7 +327,8 @@ impl<S: Saga<Command = Command, Local = Local, Reply = Reply>> Participants<S> f
         conn: &mut PgConnection,
         it: &Abandoned,
     ) -> Result<OnCommit, BoxError> {
-        abandoned::store(conn, &[it.saga_id], &[it.step], it.participant).await?;
+        let untold = it.participant.map(|participant| (self.name, participant));
+        abandoned::store(conn, &[it.saga_id], &[it.step], untold).await?;
         let stored = self.abandoned.clone();
         Ok(OnCommit::new(move || stored.send_replace(())))
     }

@@ -119,6 +119,9 @@ async fn judge(
     );
     let cause = cause.bind(seen).fetch_optional(&mut *conn).await?.flatten();
     if let Some(cause) = &cause {
+        // Their sagas may have ended in the lost time. The others are found, and send their commands again.
+        let forget = sqlx::query("DELETE FROM tercet_queued_calls");
+        forget.execute(&mut *conn).await?;
         let mark = sqlx::query_scalar(MARK).bind(RESTORED).bind(MAY_BE_BEHIND);
         let sagas: i64 = mark.fetch_one(&mut *conn).await?;
         tracing::warn!(

@@ -132,7 +132,9 @@ CREATE TABLE tercet_orchestrators (
     name        text        NOT NULL,
     reported_at timestamptz NOT NULL,
     PRIMARY KEY (participant, name)
-);";
+);
+-- The service that must report the step, also if its present release lacks the saga's kind.
+ALTER TABLE tercet_abandoned ADD COLUMN orchestrator text;";
 
 const LINEAGE: &str = "-- Oldest program: schema 15
 -- Shows whether this is still the database that the service has last seen. It is empty until the first start.

@@ -104,6 +104,7 @@ async fn start(mut service: Service) -> Result<Running> {
     let wake = service.relay(&mut startup, &pool, &instance).await?;
     let topic = config.topic_of(config.name);
     let orchestrator = Orchestrator {
+        name: config.name,
         transport: routes.clone(),
         pool: pool.clone(),
         solo: solo.clone(),

@@ -121,7 +121,8 @@ impl Waits {
 
     /// Returns the time until the next report. Only a report that leaves none out has this service's name.
     async fn report(&self, participant: &str, peer: &Peer) -> Result<Duration, BoxError> {
-        let rows = abandoned::untold(&self.pool, participant, &self.kinds, PAGE).await?;
+        let rows =
+            abandoned::untold(&self.pool, participant, self.routes.name, &self.kinds, PAGE).await?;
         let steps = rows.iter().map(|(saga_id, step)| {
             let (saga_id, step) = (saga_id.to_string(), step.clone());
             pb::AbandonedStep { saga_id, step }

@@ -127,8 +127,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a participant is not told of an abandoned step",
         file: "libs/sdk/src/orchestrator.rs",
-        before: "&[it.step], it.participant)",
-        after: "&[it.step], None)",
+        before: "&[it.step], untold)",
+        after: "&[it.step], untold.and(None))",
         test: It("lender::abandoned::skip_and_close_end_the_wait_on_another_database"),
     },
     Bug {
@@ -185,7 +185,7 @@ pub(super) const BUGS: &[Bug] = &[
         file: "libs/sdk/src/participant/pace.rs",
         before: "pause.min(PAUSE_OF_OTHERS_MAX)",
         after: "pause.max(PAUSE_OF_OTHERS_MAX)",
-        test: It("market::queue::many_payouts_of_a_blocked_seller_stall_no_other"),
+        test: It("market::queue::others_do_not_wait_out_the_pauses_of_a_blocked_seller"),
     },
     Bug {
         name: "a queued call is made without a report from its orchestrator",

@@ -66,7 +66,7 @@ pub(crate) enum Follows {
 }
 
 impl Request {
-    pub(super) fn is_late(&self) -> bool {
+    pub(crate) fn is_late(&self) -> bool {
         self.begin_by.is_some_and(|time| time <= Instant::now())
     }
 

@@ -59,13 +59,13 @@ impl ParticipantService for Server {
         let (key, subject_id) = complete(key.zip(subject_id), violations)?;
         retention::check(&self.pool, self.retention, key.saga_id).await?;
 
-        let mut metadata = MetadataMap::new();
-        if call.metadata().contains_key(IS_COMPLETE)
-            && restore::is_complete(&self.pool, key.saga_id)
-                .await
-                .map_err(|error| unavailable(ERRORS, &error))?
-        {
-            metadata.insert(IS_COMPLETE, MetadataValue::from_static("true"));
+        let (mut metadata, mut both_were_restored) = (MetadataMap::new(), false);
+        if call.metadata().contains_key(IS_COMPLETE) {
+            let is_complete = restore::is_complete(&self.pool, key.saga_id).await;
+            both_were_restored = !is_complete.map_err(|error| unavailable(ERRORS, &error))?;
+            if !both_were_restored {
+                metadata.insert(IS_COMPLETE, MetadataValue::from_static("true"));
+            }
         }
         let within = call.metadata().get(BEGIN_WITHIN);
         let within = within.and_then(|millis| millis.to_str().ok()?.parse().ok());
@@ -82,7 +82,13 @@ impl ParticipantService for Server {
             begin_by: within
                 .and_then(|millis| Instant::now().checked_add(Duration::from_millis(millis))),
         };
-        let (ack, waiting_reason) = match entry.submit(request, ANSWER_WITHIN).await {
+        // It waits for an operator, as in one process.
+        let response = if both_were_restored && request.is_late() {
+            Ok(Response::Ack(Ack::InProgress))
+        } else {
+            entry.submit(request, ANSWER_WITHIN).await
+        };
+        let (ack, waiting_reason) = match response {
             Ok(Response::Ack(ack)) => (ack, String::new()),
             Ok(Response::Waiting(reason)) => (Ack::InProgress, reason),
             Ok(Response::Queued(queued)) => {

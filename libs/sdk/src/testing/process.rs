@@ -123,6 +123,7 @@ impl Process {
         });
         let mut local = host(plan.orchestrator.clone(), &KafkaSettings::default()).await?;
         let orchestrator = Orchestrator {
+            name: TOPIC,
             transport: Arc::clone(&transport) as Arc<dyn Transport>,
             pool: local.pool.clone(),
             solo: local.solo.clone(),

@@ -140,7 +140,9 @@ async fn skipped_undo_ends_the_wait_although_the_first_report_fails() {
 #[tokio::test]
 async fn orchestrator_reports_only_the_steps_of_its_own_sagas() {
     let (lender, other, id) = (Lender::new().await, Lender::new().await, Uuid::now_v7());
-    let loans = lender.whole().await;
+    let service = Service::new(Config::new("mortgages", lender.0.url(), ""));
+    let service = service.local_participant("bank", bank);
+    let loans = service.saga_with::<Loan>(quick()).start().await.unwrap();
     let loan = in_review::<Loan>(&loans).await;
     loans.cancel(loan, Failure::new("GONE", "")).await.unwrap();
     stop([loans]).await;

@@ -1,8 +1,8 @@
-//! Queued payouts whose services go down, split, or get other names and handlers.
+//! Queued payouts whose services go down, are restored or split, or get other names and handlers.
 
 use tercet_sdk::{Outside, OutsideCall};
 
-use super::{bank::*, limits::close_or_skip, *};
+use super::{bank::*, limits::close_or_skip, restores::backup, *};
 
 fn config(name: &'static str, market: &Market) -> Config {
     let mut config = Config::new(name, market.0.url(), "");
@@ -36,43 +36,114 @@ async fn queue<const N: usize>(sagas: &Running, sellers: [&str; N]) -> [Uuid; N]
     subjects
 }
 
+/// A split whose bank is down, with the queued payouts of ann and bob.
+struct Outage {
+    bank: Bank,
+    market: Market,
+    of_bank: Market,
+    sagas: Running,
+    subjects: [Uuid; 2],
+}
+
+impl Outage {
+    async fn begin() -> Self {
+        let (bank, market, of_bank) = (Bank::new(), Market::new().await, Market::new().await);
+        let remote = start_bank(&bank, &of_bank, once_a_day()).await;
+        let sagas = orchestrator(config("market", &market), &remote).await;
+        let subjects = queue(&sagas, ["ann", "bob"]).await;
+        stop([remote]).await;
+        Self {
+            bank,
+            market,
+            of_bank,
+            sagas,
+            subjects,
+        }
+    }
+
+    /// An operator pays ann by hand.
+    async fn skip(&self) {
+        let flag = "UPDATE sagas SET stuck_reason = 'TIME_IS_UP' WHERE data = '\"ann\"'";
+        run(&self.sagas, flag).await;
+        let saga = self.sagas.saga(self.subjects[0]).await.unwrap();
+        close_or_skip(&self.sagas, saga.saga_id, false).await;
+        self.sagas.shut_down().await.unwrap();
+    }
+
+    async fn lasts(&self, time: &str) {
+        let age = sqlx::query(
+            "UPDATE tercet_sdk.tercet_orchestrators SET reported_at = now() - $1::interval",
+        );
+        age.bind(time).execute(self.of_bank.0.pool()).await.unwrap();
+    }
+
+    /// Starts the orchestrator again, and checks that the bank has paid only bob.
+    async fn end(self, remote: Running) {
+        let sagas = orchestrator(config("market", &self.market), &remote).await;
+        until_status(&sagas, self.subjects[1], "COMPLETED").await;
+        assert_eq!(run(&remote, "TABLE tercet_queued_calls").await, 0);
+        stop([sagas, remote]).await;
+        assert_eq!(["ann", "bob"].map(|seller| self.bank.count(seller)), [0, 1]);
+    }
+}
+
+async fn start_bank(bank: &Bank, of_bank: &Market, outside: Outside) -> Running {
+    let service = bank.service(config("bank", of_bank), &outside);
+    service.start().await.unwrap()
+}
+
 #[tokio::test]
 async fn participant_that_was_down_does_not_pay_a_skipped_payout() {
-    let bank = Bank::new();
-    let [market, other_market, of_bank] = [
-        Market::new().await,
-        Market::new().await,
-        Market::new().await,
-    ];
-    let start_bank = async |outside| {
-        let service = bank.service(config("bank", &of_bank), &outside);
-        service.start().await.unwrap()
-    };
-    let remote = start_bank(once_a_day()).await;
-    let sagas = orchestrator(config("market", &market), &remote).await;
-    let [by_hand, waiting] = queue(&sagas, ["ann", "bob"]).await;
-    stop([remote]).await;
-    run(
-        &sagas,
-        "UPDATE sagas SET stuck_reason = 'TIME_IS_UP' WHERE data = '\"ann\"'",
-    )
-    .await;
-    close_or_skip(&sagas, sagas.saga(by_hand).await.unwrap().saga_id, false).await;
-    stop([sagas]).await;
-
-    // The bank returns a minute later, and its orchestrator does not reach it. Another one's later payout passes.
-    let later = "UPDATE tercet_sdk.tercet_orchestrators SET reported_at = reported_at - interval '1 minute'";
-    sqlx::query(later).execute(of_bank.0.pool()).await.unwrap();
-    let remote = start_bank(often()).await;
+    let (outage, other_market) = (Outage::begin().await, Market::new().await);
+    outage.skip().await;
+    outage.lasts("1 minute").await;
+    // Its orchestrator does not reach it yet, and another one's later payout passes.
+    let remote = start_bank(&outage.bank, &outage.of_bank, often()).await;
     let others = orchestrator(config("bazaar", &other_market), &remote).await;
     until_status(&others, pay::<Settlement>(&others, "cy").await, "COMPLETED").await;
-    assert_eq!(["ann", "bob"].map(|seller| bank.count(seller)), [0, 0]);
+    stop([others]).await;
+    assert_eq!(outage.bank.count("bob"), 0);
+    outage.end(remote).await;
+}
 
-    let sagas = orchestrator(config("market", &market), &remote).await;
-    until_status(&sagas, waiting, "COMPLETED").await;
-    assert_eq!(run(&remote, "TABLE tercet_queued_calls").await, 0);
-    stop([sagas, others, remote]).await;
-    assert_eq!(["ann", "bob"].map(|seller| bank.count(seller)), [0, 1]);
+#[tokio::test]
+async fn release_without_the_saga_still_reports_its_skipped_payout() {
+    let outage = Outage::begin().await;
+    outage.skip().await;
+    outage.lasts("1 minute").await;
+    let remote = start_bank(&outage.bank, &outage.of_bank, often()).await;
+    let service = Service::new(config("market", &outage.market)).participant("bank", remote.url());
+    let former = service
+        .saga_with::<Advance>(timing())
+        .start()
+        .await
+        .unwrap();
+    outage.bank.until_called("bob", 1).await;
+    stop([former]).await;
+    outage.end(remote).await;
+}
+
+#[tokio::test]
+async fn participant_that_was_down_beyond_the_retention_does_not_pay_a_skipped_payout() {
+    let outage = Outage::begin().await;
+    outage.skip().await;
+    outage.lasts("30 days").await;
+    let purge = sqlx::query("DELETE FROM tercet_sdk.tercet_abandoned");
+    purge.execute(outage.market.0.pool()).await.unwrap();
+    let remote = start_bank(&outage.bank, &outage.of_bank, often()).await;
+    outage.end(remote).await;
+}
+
+#[tokio::test]
+async fn restored_participant_does_not_pay_what_was_skipped_in_the_lost_time() {
+    let outage = Outage::begin().await;
+    let restored = backup(&outage.of_bank).await;
+    outage.skip().await;
+    // The original has heard of the skip.
+    let told = sqlx::query("UPDATE tercet_sdk.tercet_abandoned SET untold = NULL");
+    told.execute(outage.market.0.pool()).await.unwrap();
+    let remote = start_bank(&outage.bank, &restored, often()).await;
+    outage.end(remote).await;
 }
 
 #[tokio::test]

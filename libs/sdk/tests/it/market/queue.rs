@@ -153,7 +153,7 @@ async fn command_that_arrives_after_its_step_was_abandoned_makes_no_call() {
 }
 
 #[tokio::test]
-async fn many_payouts_of_a_blocked_seller_stall_no_other() {
+async fn others_do_not_wait_out_the_pauses_of_a_blocked_seller() {
     let (bank, market) = (Bank::new(), Market::new().await);
     let sagas = bank.replica::<Payout>(&market, one_at_a_time()).await;
     for _ in 0..3 {
@@ -172,6 +172,28 @@ async fn many_payouts_of_a_blocked_seller_stall_no_other() {
     until_status(&sagas, pay::<Payout>(&sagas, "unlucky").await, "COMPLETED").await;
     stop([sagas]).await;
     assert_eq!((bank.count("blocked"), bank.count("unlucky")), (6, 2));
+}
+
+#[tokio::test]
+async fn run_of_blocked_payouts_pauses_a_system_with_a_rate_only_now_and_then() {
+    let (bank, market) = (Bank::new(), Market::new().await);
+    let sagas = bank
+        .replica::<Payout>(&market, Outside::new().rate(10, PAUSE))
+        .await;
+    let record = "CREATE TABLE pauses (until timestamptz UNIQUE);
+        CREATE FUNCTION record() RETURNS trigger LANGUAGE plpgsql
+            AS $$ BEGIN INSERT INTO pauses VALUES (NEW.next_call) ON CONFLICT DO NOTHING; RETURN NULL; END $$;
+        CREATE TRIGGER record AFTER UPDATE OF next_call ON tercet_paces FOR EACH ROW EXECUTE FUNCTION record()";
+    run(&sagas, record).await;
+    let began = Instant::now();
+    join_all((0..30).map(|_| pay::<Payout>(&sagas, "blocked"))).await;
+    bank.until_called("blocked", 30).await;
+    let pauses = run(&sagas, "TABLE pauses").await;
+    assert!(
+        (1..=1 + began.elapsed().as_secs() / 10).contains(&pauses),
+        "{pauses}"
+    );
+    stop([sagas]).await;
 }
 
 #[tokio::test]

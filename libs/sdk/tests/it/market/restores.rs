@@ -113,7 +113,7 @@ fn client(program: &str, url: &str, arguments: &[&str]) -> Vec<u8> {
     output.stdout
 }
 
-async fn backup(market: &Market) -> Market {
+pub(super) async fn backup(market: &Market) -> Market {
     let (copy, file) = (
         Market::new().await,
         format!("{}/{}", env!("CARGO_TARGET_TMPDIR"), Uuid::now_v7()),
@@ -170,8 +170,14 @@ async fn restored_sale_is_neither_withdrawn_nor_charged_until_it_has_caught_up()
         [ErrorKind::Unavailable; 2]
     );
 
-    let age = "UPDATE sagas SET started_at = now() - interval '3 days', step_since = now() - interval '3 days', next_action_at = now()";
-    sqlx::query(age).execute(sagas.db()).await.unwrap();
+    // All are beyond their wait's limit, and two also beyond their deadline.
+    let age = "UPDATE sagas SET step_since = now() - interval '25 hours', next_action_at = now(),
+                      started_at = now() - CASE subject_id WHEN $1 THEN interval '25 hours' ELSE '3 days' END";
+    sqlx::query(age)
+        .bind(sold)
+        .execute(sagas.db())
+        .await
+        .unwrap();
     for id in [sold, withdrawn, open] {
         until(&sagas, id, "it stays at its limit", |saga| {
             saga.waiting_reason.as_deref() == Some("MAY_BE_BEHIND")
@@ -190,6 +196,55 @@ async fn restored_sale_is_neither_withdrawn_nor_charged_until_it_has_caught_up()
     let new = purchase(&sagas).await;
     assert!(sagas.cancel(new, Failure::new("LATE", "")).await.unwrap());
     stop([sagas]).await;
+}
+
+#[tokio::test]
+async fn restored_sale_is_not_charged_after_its_deadline_without_an_operator() {
+    for is_split in [false, true] {
+        let (bank, market) = (Bank::default(), Market::new().await);
+        let sagas = bank.shop(market.0.url()).await;
+        let id = purchase(&sagas).await;
+        stop([sagas]).await;
+        // The backup has it at its pivot. It was undone at its deadline, in the lost time.
+        let at_pivot = "UPDATE tercet_sdk.sagas SET step = 'charge', command_id = id || ':charge:forward', wait = 'SENT',
+                               waiting_reason = NULL, started_at = now() - interval '3 days'";
+        sqlx::query(at_pivot)
+            .execute(market.0.pool())
+            .await
+            .unwrap();
+        let (restored, mut services) = (backup(&market).await, Vec::new());
+        let url = restored.0.url();
+        let sagas = if is_split {
+            services.push(bank.service(config("bank", url)).start().await.unwrap());
+            let service =
+                Service::new(config("market", url)).participant("bank", services[0].url());
+            service
+                .saga_with::<Purchase>(quick())
+                .start()
+                .await
+                .unwrap()
+        } else {
+            bank.shop(url).await
+        };
+        let version = sagas.saga(id).await.unwrap().version;
+        let asked = until(&sagas, id, "it has asked often, or ended", |saga| {
+            saga.version > version + 6 || saga.status() != Status::Running
+        });
+        let saga = asked.await;
+        assert_eq!(
+            (bank.of(id), saga.stuck_reason.as_deref()),
+            (vec!["held"], Some("MAY_BE_BEHIND"))
+        );
+
+        let release = sqlx::query("SELECT tercet_release_restored()");
+        release.execute(sagas.db()).await.unwrap();
+        until_status(&sagas, id, "COMPLETED").await;
+        assert_eq!(bank.of(id), ["held", "charged"]);
+        stop([sagas]).await;
+        for service in services {
+            stop([service]).await;
+        }
+    }
 }
 
 #[tokio::test]
