@@ -14,7 +14,7 @@ use rdkafka::{
     config::RDKafkaLogLevel,
     error::{KafkaError, RDKafkaErrorCode},
     message::{Header, OwnedHeaders},
-    producer::{BaseProducer, BaseRecord, Producer as _},
+    producer::{BaseRecord, Producer as _, ThreadedProducer},
     util::get_rdkafka_version,
 };
 use tercet_connect::kafka::{KafkaSettings, Version, is_name_character};
@@ -125,7 +125,7 @@ impl KafkaPublisher {
     /// Returns the future of the broker's answer.
     fn queue(
         &self,
-        producer: &BaseProducer<Log>,
+        producer: &ThreadedProducer<Log>,
         record: &Record,
         level: usize,
     ) -> Result<impl Future<Output = Result<(), PublishError>>, PublishError> {
@@ -344,7 +344,7 @@ fn check_topic(name: &str) -> Result<(), PublishError> {
 }
 
 /// Only the listed errors are caused by the record. All others mean that the broker is unavailable.
-fn classify(producer: &BaseProducer<Log>, topic: &str, error: &KafkaError) -> PublishError {
+fn classify(producer: &ThreadedProducer<Log>, topic: &str, error: &KafkaError) -> PublishError {
     if let Some((_, reason)) = producer.client().fatal_error() {
         return PublishError::Fatal(reason);
     }

@@ -17,7 +17,7 @@ use rdkafka::{
     ClientConfig,
     config::FromClientConfigAndContext,
     error::KafkaError,
-    producer::{BaseProducer, Producer as _, PurgeConfig},
+    producer::{Producer as _, PurgeConfig, ThreadedProducer},
 };
 use tercet_connect::kafka::KafkaSettings;
 use tokio::time::Instant;
@@ -32,10 +32,6 @@ pub(super) const METADATA_TIMEOUT: Duration = Duration::from_secs(2);
 const BUSY_ABOVE: usize = 64;
 /// It stays busy between one batch's reports and the next batch.
 const BUSY_LASTS: Duration = Duration::from_millis(50);
-/// Reports are delivered at once, within a poll. But rdkafka 0.39 spins through each poll's last millisecond, so its own
-/// `FutureProducer`, with ten polls a second, takes up to 1 % of a core. rdkafka 0.40 does not spin. We cannot upgrade
-/// to it, because released signatures such as `KafkaPublisher::from_config` take the types of 0.39.
-const POLL_LASTS: Duration = Duration::from_secs(1);
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 /// Then a topic gets large batches again, because the cause may have been a single record.
 const SMALLER_LASTS: Duration = Duration::from_mins(1);
@@ -95,7 +91,7 @@ impl Producer {
         }))
     }
 
-    pub(super) fn immediate(&self) -> &BaseProducer<Log> {
+    pub(super) fn immediate(&self) -> &ThreadedProducer<Log> {
         &self.immediate.handle
     }
 
@@ -115,7 +111,7 @@ impl Producer {
     pub(super) fn client(
         self: &Arc<Self>,
         batches: Batches,
-    ) -> Result<&BaseProducer<Log>, PublishError> {
+    ) -> Result<&ThreadedProducer<Log>, PublishError> {
         let (slot, setting, value) = match batches {
             Batches::Large => return Ok(self.for_next_record()),
             Batches::Small => (&self.small, "batch.size", SMALL_BATCH),
@@ -129,7 +125,7 @@ impl Producer {
         &self,
         level: usize,
         timeout: Duration,
-    ) -> Result<&BaseProducer<Log>, PublishError> {
+    ) -> Result<&ThreadedProducer<Log>, PublishError> {
         let slot = self.patient.get(level - 1).unwrap_or(&self.single);
         let millis = &timeout.as_millis().to_string();
         self.client_in(
@@ -146,7 +142,7 @@ impl Producer {
         &self,
         slot: &'a OnceLock<Client>,
         settings: &[(&str, &str)],
-    ) -> Result<&'a BaseProducer<Log>, PublishError> {
+    ) -> Result<&'a ThreadedProducer<Log>, PublishError> {
         if let Some(client) = slot.get() {
             return Ok(&client.handle);
         }
@@ -159,7 +155,7 @@ impl Producer {
         Ok(&slot.get_or_init(|| client).handle)
     }
 
-    pub(super) fn for_next_record(self: &Arc<Self>) -> &BaseProducer<Log> {
+    pub(super) fn for_next_record(self: &Arc<Self>) -> &ThreadedProducer<Log> {
         let now = Instant::now();
         let mut busy_until = self
             .busy_until
@@ -218,25 +214,21 @@ impl Producer {
     }
 }
 
-/// Its thread delivers the reports. That thread also drops the last handle, which waits for librdkafka's threads. They
-/// may hang, and that must stop neither the runtime nor the shutdown.
+/// The fields are dropped in this order, so `handle` is never the last one.
 pub(super) struct Client {
-    pub(super) handle: Arc<BaseProducer<Log>>,
+    pub(super) handle: ThreadedProducer<Log>,
+    _last: LastHandle,
 }
 
 impl Client {
     pub(super) fn new(config: &ClientConfig, log: &Log) -> Result<Self, KafkaError> {
-        let producer = BaseProducer::from_config_and_context(config, log.clone());
-        let handle = Arc::new(producer.map_err(name_missing_feature)?);
-        let last = Arc::clone(&handle);
-        let thread = std::thread::Builder::new().name("kafka-reports".to_owned());
-        let spawned = thread.spawn(move || {
-            while Arc::strong_count(&last) > 1 {
-                last.poll(POLL_LASTS);
-            }
-        });
-        spawned.map_err(|error| KafkaError::ClientCreation(error.to_string()))?;
-        Ok(Self { handle })
+        let handle = ThreadedProducer::from_config_and_context(config, log.clone());
+        let handle = handle.map_err(name_missing_feature)?;
+        let last = LastHandle(Some(handle.clone()));
+        Ok(Self {
+            handle,
+            _last: last,
+        })
     }
 
     fn purge(&self) {
@@ -245,10 +237,20 @@ impl Client {
     }
 }
 
-/// Otherwise it would go on sending until its poll ends.
+/// Otherwise it would go on sending until its thread has stopped.
 impl Drop for Client {
     fn drop(&mut self) {
         self.purge();
+    }
+}
+
+/// Dropping it waits for librdkafka's threads. They may hang, and that must stop neither the runtime nor the shutdown.
+struct LastHandle(Option<ThreadedProducer<Log>>);
+
+impl Drop for LastHandle {
+    fn drop(&mut self) {
+        let client = self.0.take();
+        drop(std::thread::Builder::new().spawn(move || drop(client)));
     }
 }
 

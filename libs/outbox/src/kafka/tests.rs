@@ -58,21 +58,14 @@ async fn last_record_of_a_replaced_producer_does_not_wait_for_its_thread() {
 }
 
 #[tokio::test]
-async fn dropped_client_purges_its_records_and_ends_its_thread() {
+async fn dropped_client_purges_its_records() {
     let (publisher, record) = (without_broker(), record());
     let client = producer::Client::new(&publisher.config, &publisher.log).unwrap();
-    let handle = Arc::clone(&client.handle);
+    let handle = client.handle.clone();
     let report = publisher.queue(&handle, &record, 0).unwrap();
     drop(client);
     let report = report.await;
     assert!(format!("{report:?}").contains("Purge"), "{report:?}");
-
-    let of_thread = Arc::downgrade(&handle);
-    drop(handle);
-    eventually("it ends", LONG, async || {
-        (of_thread.strong_count() == 0).then_some(())
-    })
-    .await;
 }
 
 #[test]
