@@ -14,6 +14,7 @@
 #   setup.sh stripe  Stripe's own mock, and a client that uses Stripe's library, built once by Go into Tercet's cache
 #   setup.sh grpcurl grpcurl, for the README's examples, built once by Go into Tercet's cache
 #   setup.sh prometheus  Prometheus, promtool and the node exporter, unpacked from apt's packages into Tercet's cache
+#   setup.sh nginx   nginx, unpacked from apt's package into Tercet's cache
 #   setup.sh pgbouncer  PgBouncer 1.21 or newer: the installed one, or Debian 13's, unpacked into Tercet's cache
 #   setup.sh browser Chromium, with playwright-core and axe-core in Tercet's cache, for the console's tests
 #   setup.sh chaos   nftables and iproute2, and Toxiproxy, built once by Go into Tercet's cache, for `make chaos`
@@ -186,6 +187,24 @@ prometheus_tools() {
     [ -x usr/bin/promtool ] || { apt-get download -qq promtool && dpkg -x promtool_*.deb .; }
     mv usr/bin/prometheus-node-exporter "$cache/bin/node_exporter"
     mv usr/bin/prometheus usr/bin/promtool "$cache/bin/"
+  )
+}
+
+nginx_tool() {
+  [ -x "$cache/bin/nginx" ] && return
+  mkdir -p "$cache/bin"
+  if have nginx; then
+    ln -sf "$(command -v nginx)" "$cache/bin/nginx"
+    return
+  fi
+  have apt-get || fail "nginx is missing. Put it on PATH (https://nginx.org/en/download.html)."
+  (
+    folder=$(mktemp -d "$cache/nginx.XXXXXX")
+    trap 'rm -rf "$folder"' EXIT
+    cd "$folder"
+    apt-get download -qq nginx 2>/dev/null || { apt-get update -qq && apt-get download -qq nginx; }
+    dpkg -x nginx_*.deb .
+    mv usr/sbin/nginx "$cache/bin/"
   )
 }
 
@@ -369,6 +388,7 @@ case "${1:-base}" in
   jaeger) jaeger_tool ;;
   stripe) stripe_tools ;;
   prometheus) prometheus_tools ;;
+  nginx) nginx_tool ;;
   pgbouncer) pgbouncer_tool ;;
   browser) browser_tools ;;
   grpcurl) grpcurl_tool ;;
@@ -379,5 +399,5 @@ case "${1:-base}" in
   mdbook) need_python; rust_tools "mdbook=$mdbook_version" "mdbook-mermaid=$mdbook_mermaid_version" ;;
   deny) rust_tools "cargo-deny=$deny_version" ;;
   shellcheck) need shellcheck ;;
-  *) fail "unknown part: $1 (demo, test, build, base, openssl, kafka, buf, jaeger, stripe, prometheus, pgbouncer, chaos, keycloak, debezium, helm, python, storefront, schemathesis, clients, containers, mdbook, deny, shellcheck, actionlint, browser or grpcurl)" ;;
+  *) fail "unknown part: $1 (demo, test, build, base, openssl, kafka, buf, jaeger, stripe, prometheus, nginx, pgbouncer, chaos, keycloak, debezium, helm, python, storefront, schemathesis, clients, containers, mdbook, deny, shellcheck, actionlint, browser or grpcurl)" ;;
 esac

@@ -37,6 +37,7 @@ const SUBJECTS: &[(&str, &[&str])] = &[
     ("lost_replies", &["libs/saga-postgres", "libs/command-guard", "libs/inbox"]),
     ("manual", &["libs/README.md", "libs/sdk/README.md", "Cargo.toml"]),
     ("mixed", &["services", "tools/gateway-sim"]),
+    ("nginx", &["libs/internal/grpc-status", "libs/service-kit/src/client", "libs/service-kit/src/client.rs", "tools/client/src/remote"]),
     ("observability", &["observability", "deploy/helm/tercet/files", "libs/internal/telemetry"]),
     ("onboarding", &["examples/onboarding", "libs/sdk"]),
     ("order_history", &["services/order/src/app/back_office/history", "services/order/src/domain/back_office/history.rs", "services/order/src/store/back_office/history.rs", "services/order/src/store/back_office/activity.rs", "services/order/src/grpc/back_office/history.rs", "services/order/src/gateway/back_office/history.rs", "tools/operator/src/commands/tail.rs"]),

@@ -117,6 +117,7 @@ mod lost_replies;
 mod manual;
 mod market;
 mod mixed;
+mod nginx;
 mod observability;
 mod onboarding;
 mod order_history;

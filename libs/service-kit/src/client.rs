@@ -16,7 +16,7 @@ use tercet_connect::{
     Invalid,
     grpc::{self, Credentials, TOKEN, TlsFailure},
 };
-use tercet_grpc_status::{Code, code_name, decode};
+use tercet_grpc_status::{Code, ProxyAnswer, code_name, decode};
 use tercet_telemetry::metrics::definitions::RPC_CLIENT_CALL_DURATION;
 use tercet_telemetry::propagation;
 use tercet_telemetry::spans::{self, KeyValue};
@@ -205,7 +205,7 @@ impl Peer {
             Permit::Probe => Box::pin(self.probe()).await?,
             Permit::Reject(_) => return Err(Unsent::BreakerOpen.into()),
         }
-        self.record(call.await)
+        self.record(call.await.map_err(ProxyAnswer::reveal))
     }
 
     /// Checks whether the peer responds. Any response will do, also `NOT_SERVING`.
@@ -213,7 +213,7 @@ impl Peer {
         let mut health = HealthClient::new(self.channel());
         let whole_server = HealthCheckRequest::default();
         let answer = health.check(request(whole_server, PROBE_TIMEOUT)).await;
-        match self.record(answer) {
+        match self.record(answer.map_err(of_health_check)) {
             Err(status) if is_outage(status.code()) => Err(Unsent::BreakerOpen.into()),
             _ => Ok(()),
         }
@@ -244,7 +244,7 @@ pub fn is_credential_refused(status: &Status) -> bool {
 }
 
 fn refusal(status: &Status, credentials: &Credentials) -> Option<String> {
-    if status.message().ends_with("HTTP status code 431") {
+    if ProxyAnswer::of(status) == Some(ProxyAnswer::Http(431)) {
         return Some(
             "credentials refused: the token is too large; let its issuer leave out groups"
                 .to_owned(),
@@ -275,6 +275,14 @@ const fn is_outage(code: Code) -> bool {
         code,
         Code::Unavailable | Code::DeadlineExceeded | Code::Cancelled | Code::Unknown
     )
+}
+
+/// Returns what a failed health check says about the server. A proxy may lack a route for that check alone.
+fn of_health_check(status: Status) -> Status {
+    match ProxyAnswer::of(&status) {
+        Some(answer @ ProxyAnswer::Http(500..)) => answer.into(),
+        _ => status,
+    }
 }
 
 /// The call has not reached the server.

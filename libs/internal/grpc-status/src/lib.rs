@@ -45,6 +45,7 @@
 mod code;
 mod decoded;
 mod problem;
+mod proxy;
 mod reason;
 mod transient;
 mod violations;
@@ -52,6 +53,7 @@ mod violations;
 pub use code::code_name;
 pub use decoded::{Decoded, Precondition, Resource, decode};
 pub use problem::Problem;
+pub use proxy::ProxyAnswer;
 pub use reason::{ErrorDomain, Reason};
 pub use tonic::Code;
 pub use transient::is_transient;

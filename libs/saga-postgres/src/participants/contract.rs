@@ -277,7 +277,7 @@ pub enum SendError {
     /// proves that the command has no outcome.
     #[error("no ack: {0}")]
     HandlerFailed(String),
-    /// There was no connection. The saga sends again soon, and does not count the attempt.
+    /// The participant was not reached, or a proxy has answered in its place. The saga sends again soon, and does not count the attempt.
     #[error("cannot connect: {0}")]
     CannotConnect(String),
     /// The participant has rejected the command. Sending it again will not change the answer.

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use tercet_grpc_status::decode;
+use tercet_grpc_status::{ProxyAnswer, decode};
 use tercet_protocol::{
     ERROR_DOMAIN,
     command::{COMMAND_ID_HEADER, HIGHEST_EPOCH, SAGA_ID_HEADER, STALE_EPOCH, STEP_ALREADY_UNDONE},
@@ -109,8 +109,11 @@ pub fn error(status: &Status) -> SendError {
         "" => format!("{:?}: {}", status.code(), status.message()),
         reason => format!("{reason}: {}", status.message()),
     };
-    // A refused credential says nothing about this command: it is an outage, and the saga waits.
-    if was_not_processed(status) || is_credential_refused(status) {
+    // A refused credential and a proxy's answer say nothing about this command: each is an outage, and the saga waits.
+    if was_not_processed(status)
+        || is_credential_refused(status)
+        || ProxyAnswer::of(status).is_some()
+    {
         return SendError::CannotConnect(text);
     }
     match (status.code(), decoded.reason.as_str()) {

@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join_all;
+use futures::{TryFutureExt as _, future::join_all};
 use http::Uri;
 use tercet_connect::{grpc, tls::ClientTls};
 use tokio::time::{sleep, timeout};
@@ -14,7 +14,7 @@ use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::{HealthCheckRequest, health_client::HealthClient};
 
 use super::instances::{Health, Instance, Instances};
-use super::{configure, is_outage, was_not_processed};
+use super::{configure, is_outage, of_health_check, was_not_processed};
 use crate::work::Loop;
 
 const LOOKUP_PAUSE: Duration = Duration::from_secs(1);
@@ -94,7 +94,9 @@ pub(super) async fn follow_health(instances: &Instances) {
 
 async fn check(instances: &Instances, instance: &Instance) {
     let mut client = HealthClient::new(instance.channel.clone());
-    let whole_server = client.check(HealthCheckRequest::default());
+    let whole_server = client
+        .check(HealthCheckRequest::default())
+        .map_err(of_health_check);
     let record = |health, reason: &str| instances.checked(&instance.location, health, reason);
     match timeout(CHECK_TIMEOUT, whole_server).await {
         Err(_elapsed) => record(Health::Unresponsive, "its health check timed out"),

@@ -1,6 +1,6 @@
 //! Repeats an idempotent call on another instance.
 
-use tercet_grpc_status::decode;
+use tercet_grpc_status::{ProxyAnswer, code_name, decode};
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 use tonic_health::pb::{HealthCheckRequest, health_client::HealthClient};
@@ -42,32 +42,43 @@ pub(super) async fn call<T, F: Future<Output = Result<T, Status>>>(
     }
 }
 
-/// Makes the call, and turns the UNIMPLEMENTED of a proxy without a route into an outage.
+/// Makes the call, and turns an error that a proxy has sent into an outage.
 ///
-/// Tercet's servers add a reason to that code, but other servers do not. All of them have a health service, so a peer
-/// that lacks that too is not the server.
+/// A proxy may answer in gRPC too. Tercet's servers add a reason to each error, but other servers do not. All of them
+/// have a health service, so a peer that gives that the same answer is not the server.
 async fn call_through_proxies<T, F: Future<Output = Result<T, Status>>>(
     channel: Channel,
     call: impl Fn(Channel) -> F,
 ) -> Result<T, Status> {
-    let is_bare =
-        |status: &Status| status.code() == Code::Unimplemented && decode(status).reason.is_empty();
-    match call(channel.clone()).await {
-        Err(status) if is_bare(&status) => {}
+    let status = match call(channel.clone()).await.map_err(ProxyAnswer::reveal) {
+        Err(status) if has_unknown_sender(&status) => status,
         answer => return answer,
-    }
+    };
     let mut health = HealthClient::new(channel.clone());
     let check = health.check(request(HealthCheckRequest::default(), PROBE_TIMEOUT));
-    if let Err(status) = Box::pin(check).await
-        && (is_bare(&status) || is_outage(status.code()))
-    {
-        return Err(Unsent::NoRoute.into());
-    }
-    // The route may have returned just before the check.
-    match Box::pin(call(channel)).await {
-        Err(status) if status.message().ends_with("HTTP status code 404") => {
+    let check = Box::pin(check).await.err().map(ProxyAnswer::reveal);
+    let is_same = |check: &Status| has_unknown_sender(check) && check.code() == status.code();
+    match (status.code(), check) {
+        (Code::Unimplemented, Some(check)) if is_same(&check) || is_outage(check.code()) => {
             Err(Unsent::NoRoute.into())
         }
-        answer => answer,
+        // The route may have returned just before the check.
+        (Code::Unimplemented, _) => Box::pin(call(channel)).await.map_err(ProxyAnswer::reveal),
+        (code, Some(check)) if is_same(&check) => {
+            Err(ProxyAnswer::Other(format!("{}: {}", code_name(code), status.message())).into())
+        }
+        _ => Err(status),
     }
+}
+
+/// Returns whether both a proxy and a server may have sent this error.
+fn has_unknown_sender(status: &Status) -> bool {
+    use Code::{Internal, ResourceExhausted, Unavailable, Unimplemented, Unknown};
+
+    matches!(
+        status.code(),
+        Internal | ResourceExhausted | Unavailable | Unimplemented | Unknown
+    ) && decode(status).reason.is_empty()
+        && ProxyAnswer::of(status).is_none()
+        && !was_not_processed(status)
 }

@@ -1,7 +1,9 @@
 //! A gRPC status as text: what is wrong, which service says so, and what to do; from its google.rpc details.
 
+use std::error::Error as _;
+
 use tercet_contracts::ERROR_PAGES;
-use tercet_grpc_status::code_name;
+use tercet_grpc_status::{ProxyAnswer, code_name};
 use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt as _};
 
@@ -23,6 +25,18 @@ const RECOVERY_ADVICE: [&str; 3] = [
 
 /// Explains a failed call of `method` of `service` at `url`.
 pub(super) fn explain(service: &str, url: &str, method: &str, status: &Status) -> Failure {
+    let status = &match status.code() {
+        // Tercet's servers add a reason to these codes.
+        code @ (Code::Internal | Code::ResourceExhausted | Code::Unimplemented)
+            if status.details().is_empty()
+                && status.source().is_none()
+                && ProxyAnswer::of(status).is_none() =>
+        {
+            let answer = format!("{} {}", code_name(code), status.message());
+            ProxyAnswer::Other(answer.trim_end().to_owned()).into()
+        }
+        _ => ProxyAnswer::reveal(status.clone()),
+    };
     let details = status.get_error_details();
     let reason = details.error_info().map(|info| info.reason.clone());
     let answer = match &reason {
@@ -66,18 +80,10 @@ pub(super) fn explain(service: &str, url: &str, method: &str, status: &Status) -
         failure.advice.insert(0, format!(
             "{service} is of an older release than this command, or its URL is that of another service"
         ));
-    } else if let Some((_, http_status)) = status.message().split_once("HTTP status code ") {
-        if http_status == "431" {
-            failure.what =
-                format!("the token is too large for {service}, or for a proxy before it");
-            failure.advice.push(
-                "a service takes 64 KiB of headers: let the issuer leave out groups".to_owned(),
-            );
-        } else {
-            failure.advice.push(format!(
-                "that is no gRPC server: check the URL of {service}"
-            ));
-        }
+    } else if ProxyAnswer::of(status) == Some(ProxyAnswer::Http(431)) {
+        failure.what = format!("the token is too large for {service}, or for a proxy before it");
+        let advice = "a service takes 64 KiB of headers: let the issuer leave out groups";
+        failure.advice.push(advice.to_owned());
     } else if reason.is_none() && exit == Exit::Failed && url.starts_with("http://") {
         failure.advice.push(format!(
             "if {service} uses TLS, its URL must begin with https://"
@@ -232,11 +238,16 @@ mod tests {
         let missing = "grpc-status header missing, mapped from HTTP status code";
         for (code, message, expected) in [
             (Code::Unknown, "transport error", "TLS"),
-            (Code::Unimplemented, "", "older release"),
+            (Code::Unimplemented, "", "is its URL right"),
             (Code::Unknown, &format!("{missing} 431"), "64 KiB"),
-            (Code::Internal, &format!("{missing} 400"), "no gRPC server"),
+            (
+                Code::Internal,
+                &format!("{missing} 400"),
+                "is its URL right",
+            ),
         ] {
-            let advice = failure(code, message, ErrorDetails::new()).advice;
+            let status = Status::new(code, message);
+            let advice = explain("order-service", "http://order", "GetOrder", &status).advice;
             assert!(
                 advice.len() == 1 && advice[0].contains(expected),
                 "{advice:?}"
