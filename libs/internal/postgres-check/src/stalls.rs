@@ -14,18 +14,30 @@ const WAITING: &str = "SELECT ARRAY(SELECT concat(pid, state_change) FROM pg_sta
 
 /// Selects the lock that is in the way of writes to one of the tables `$1`. One that is only requested counts too,
 /// because later statements queue behind it. A prepared transaction has no process.
+///
+/// Locks of the type `tuple` name a table too, but belong to a session that waits for a row. If that has lasted a
+/// second, the row's holder is selected.
 const TABLE_LOCK: &str = "
+    WITH locks AS MATERIALIZED (SELECT * FROM pg_locks),
+    own AS (SELECT locks.*, relname FROM locks JOIN pg_class ON oid = relation
+             WHERE database = (SELECT oid FROM pg_database WHERE datname = current_database())
+               AND relation IN (SELECT to_regclass(name) FROM unnest($1::text[]) AS name)),
+    found (rank, pid, virtualtransaction, what) AS (
+        SELECT (NOT granted)::int, pid, virtualtransaction,
+               concat(CASE WHEN granted THEN ' holds ' ELSE ' waits for ' END, mode, ' on the table ', relname)
+               || CASE WHEN granted THEN '' ELSE ', behind pid ' || array_to_string(pg_blocking_pids(pid), ', ') END
+          FROM own WHERE locktype = 'relation' AND mode IN ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock')
+         UNION ALL
+        SELECT 2, holder.pid, holder.virtualtransaction, concat(' holds a row of the table ', relname, ', for which pid ', own.pid, ' waits')
+          FROM own JOIN locks AS wait ON wait.pid = own.pid AND wait.waitstart < clock_timestamp() - interval '1 s'
+                   JOIN locks AS holder ON holder.transactionid = wait.transactionid AND holder.granted
+         WHERE own.locktype = 'tuple')
     SELECT CASE WHEN pid IS NULL
                 THEN concat('a prepared transaction (', (
-                     SELECT min(gid) FROM pg_prepared_xacts JOIN pg_locks AS own ON own.transactionid = transaction
-                      WHERE own.granted AND own.virtualtransaction = l.virtualtransaction), ')')
-                ELSE concat('pid ', pid, ' (', concat_ws(', ', usename, nullif(application_name, '')), ')') END
-           || concat(CASE WHEN granted THEN ' holds ' ELSE ' waits for ' END, mode, ' on the table ', relname)
-           || CASE WHEN granted THEN '' ELSE ', behind pid ' || array_to_string(pg_blocking_pids(pid), ', ') END
-      FROM pg_locks AS l JOIN pg_class AS c ON c.oid = relation LEFT JOIN pg_stat_activity USING (pid)
-     WHERE database = (SELECT oid FROM pg_database WHERE datname = current_database()) AND relname = ANY ($1)
-       AND mode IN ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock')
-     ORDER BY granted DESC, pid, relname LIMIT 1";
+                     SELECT min(gid) FROM pg_prepared_xacts JOIN locks ON transactionid = transaction
+                      WHERE granted AND locks.virtualtransaction = found.virtualtransaction), ')')
+                ELSE concat('pid ', pid, ' (', concat_ws(', ', usename, nullif(application_name, '')), ')') END || what
+      FROM found LEFT JOIN pg_stat_activity USING (pid) ORDER BY rank, pid, what LIMIT 1";
 
 impl Requirements {
     /// Returns the lock on a whole table that has made [`check`](Self::check) time out, if it is still there.
@@ -38,7 +50,7 @@ impl Requirements {
     }
 }
 
-/// Returns a lock, or a request for one, that is in the way of all writes to one of these tables.
+/// Returns a lock, or a request for one, that is in the way of writes to one of these tables in the session's path.
 ///
 /// # Errors
 /// The query has failed.
@@ -56,20 +68,22 @@ pub async fn table_lock(
         }))
 }
 
-/// Returns the synchronous standbys that this session's commits would wait for in vain.
+/// Returns the synchronous standbys that commits are waiting for in vain.
+///
+/// A name that `pg_stat_replication` lacks proves nothing by itself: Neon hides its `walproposer` there.
 ///
 /// # Errors
 /// The query has failed.
 pub async fn missing_standby(connection: &mut PgConnection) -> sqlx::Result<Option<Fault>> {
     let select = format!(
-        "SELECT current_setting('synchronous_standby_names') AS setting, {COMMIT_WAITS} AS commit_waits,
+        "SELECT current_setting('synchronous_standby_names') AS setting,
                 ARRAY(SELECT lower(application_name) FROM pg_stat_replication) AS connected
-          WHERE current_setting('synchronous_commit') NOT IN ('off', 'local') AND NOT pg_is_in_recovery()"
+          WHERE current_setting('synchronous_commit') NOT IN ('off', 'local') AND NOT pg_is_in_recovery() AND {COMMIT_WAITS}"
     );
     let standbys = sqlx::query_as(AssertSqlSafe(select));
-    let mut standbys: Option<Standbys> = standbys.fetch_optional(&mut *connection).await?;
-    if let Some(standbys) = standbys.as_mut().filter(|standbys| standbys.commit_waits) {
-        standbys.commit_waits = same_commit_waits_for_a_second(connection).await?;
+    let standbys: Option<Standbys> = standbys.fetch_optional(&mut *connection).await?;
+    if standbys.is_some() && !same_commit_waits_for_a_second(connection).await? {
+        return Ok(None);
     }
     let why = standbys.as_ref().and_then(Standbys::why_commits_wait);
     Ok(why.map(|why| Fault {
@@ -95,7 +109,6 @@ async fn same_commit_waits_for_a_second(connection: &mut PgConnection) -> sqlx::
 struct Standbys {
     /// The value of `synchronous_standby_names`.
     setting: String,
-    commit_waits: bool,
     /// The names of the connected standbys, in lower case. Every role may see them, but not their state.
     connected: Vec<String>,
 }
@@ -104,7 +117,6 @@ impl FromRow<'_, PgRow> for Standbys {
     fn from_row(row: &PgRow) -> sqlx::Result<Self> {
         Ok(Self {
             setting: row.try_get("setting")?,
-            commit_waits: row.try_get("commit_waits")?,
             connected: row.try_get("connected")?,
         })
     }
@@ -125,10 +137,8 @@ impl Standbys {
             } else {
                 format!("{} is not connected", away.join(" or "))
             }
-        } else if self.commit_waits {
-            "it is connected, but has stopped or is catching up".to_owned()
         } else {
-            return None;
+            "it is connected, but has stopped or is catching up".to_owned()
         };
         Some(format!("{why} (synchronous_standby_names = '{setting}')"))
     }
@@ -158,20 +168,19 @@ mod tests {
 
     #[test]
     fn standbys_are_counted_as_postgresql_counts_them() {
-        for (setting, connected, commit_waits, expected) in [
-            ("", &[][..], false, None),
-            ("one", &["other"], false, Some("one is not connected")),
-            ("One, two", &["one"], false, None),
-            ("FIRST 2 (a, b, c)", &["b"], false, Some("a or c is not")),
-            ("any 2(a,\"b-1\")", &["a", "b-1"], false, None),
-            ("2 (a, \"b,(c)\")", &["a", "b,(c)"], false, None),
-            ("ANY 2 (*)", &["a"], false, Some("too few")),
-            ("*", &["a"], false, None),
-            ("a", &["a"], true, Some("it is connected, but")),
+        const CONNECTED: Option<&str> = Some("it is connected, but");
+        for (setting, connected, expected) in [
+            ("", &[][..], None),
+            ("one", &["other"], Some("one is not connected")),
+            ("One, two", &["one"], CONNECTED),
+            ("FIRST 2 (a, b, c)", &["b"], Some("a or c is not")),
+            ("any 2(a,\"b-1\")", &["a", "b-1"], CONNECTED),
+            ("2 (a, \"b,(c)\")", &["a", "b,(c)"], CONNECTED),
+            ("ANY 2 (*)", &["a"], Some("too few")),
+            ("*", &["a"], CONNECTED),
         ] {
             let standbys = Standbys {
                 setting: setting.to_owned(),
-                commit_waits,
                 connected: connected.iter().map(ToString::to_string).collect(),
             };
             let why = standbys.why_commits_wait();

@@ -52,7 +52,7 @@ impl Model {
               FROM pg_locks l JOIN pg_class c ON c.oid = l.relation
              WHERE l.locktype = 'relation' AND l.granted AND l.mode = 'AccessExclusiveLock' AND l.pid IS NOT NULL
                AND l.database = (SELECT oid FROM pg_database WHERE datname = current_database())
-               AND c.relname = ANY ($1)";
+               AND c.oid IN (SELECT to_regclass(name) FROM unnest($1::text[]) AS name)";
         let tables = self.locked_tables();
         let locks = sqlx::query_as(with_sessions(locked));
         locks.bind(tables).fetch_all(connection).await

@@ -6,6 +6,8 @@
     reason = "tests"
 )]
 
+mod stalls;
+
 use sqlx::{AssertSqlSafe, PgPool};
 use tercet_postgres_check::{Fault, Requirements, Trial};
 use tercet_testbed::postgres::{TestDatabase, create_roles, server_url};
