@@ -11,7 +11,7 @@ mod oldest_record;
 mod retention;
 mod structured;
 
-pub use consumer::{Consumer, ConsumerOptions, Health};
+pub use consumer::{Consumer, ConsumerOptions, Health, OpenTransactionCheck};
 pub use dedupe::{RECORD_ALL, Seen, record, record_all};
 pub use envelope::Envelope;
 pub use error::Error;

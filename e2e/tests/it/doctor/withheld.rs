@@ -220,21 +220,7 @@ fn open_kafka_transaction_is_named_and_hides_no_event_from_the_audit() {
     fixture::run(async {
         let fixture = Fixture::start("open-transaction", |options| options).await;
         fixture.api.offer(SKU, 1).await;
-        let topic = Service::Payment.topic(fixture.stack.topic_prefix());
-        let mut config = ClientConfig::new();
-        config
-            .set("bootstrap.servers", fixture.stack.brokers())
-            .set("transactional.id", &topic)
-            .set("transaction.timeout.ms", "600000");
-        let other: FutureProducer = config.create().unwrap();
-        other.init_transactions(SOON).unwrap();
-        other.begin_transaction().unwrap();
-        for partition in 0..3 {
-            let record = FutureRecord::<(), _>::to(&topic)
-                .partition(partition)
-                .payload("x");
-            other.send(record, SOON).await.unwrap();
-        }
+        let other = open_transaction(&fixture, Service::Payment).await;
         is_confirmed(
             &fixture,
             &fixture.api.place(VISA, &[(SKU, 1)]).await.order_id,
@@ -256,4 +242,45 @@ fn open_kafka_transaction_is_named_and_hides_no_event_from_the_audit() {
         becomes_healthy(&fixture).await;
         fixture.close().await;
     });
+}
+
+/// Only the order history reads that topic, because the shop has no webhooks.
+#[test]
+#[ignore = "slow: make test-all"]
+fn open_kafka_transaction_that_stops_the_order_history_is_named() {
+    fixture::run(async {
+        let fixture = Fixture::start("open-history", |options| options).await;
+        fixture.api.offer(SKU, 2).await;
+        let order = fixture.api.place(VISA, &[(SKU, 1)]).await;
+        is_confirmed(&fixture, &order.order_id).await;
+        let other = open_transaction(&fixture, Service::Order).await;
+        let words = ["history", "a producer has left a transaction open"];
+        becomes(&fixture, &[], |doctor| {
+            doctor.has("PROBLEM", "order-service", &words)
+        })
+        .await;
+        other.abort_transaction(SOON).unwrap();
+        becomes_healthy(&fixture).await;
+        fixture.close().await;
+    });
+}
+
+/// Returns a foreign producer, which has begun a transaction in each partition of the service's topic.
+async fn open_transaction(fixture: &Fixture, service: Service) -> FutureProducer {
+    let topic = service.topic(fixture.stack.topic_prefix());
+    let mut config = ClientConfig::new();
+    config
+        .set("bootstrap.servers", fixture.stack.brokers())
+        .set("transactional.id", &topic)
+        .set("transaction.timeout.ms", "600000");
+    let other: FutureProducer = config.create().unwrap();
+    other.init_transactions(SOON).unwrap();
+    other.begin_transaction().unwrap();
+    for partition in 0..3 {
+        let record = FutureRecord::<(), _>::to(&topic)
+            .partition(partition)
+            .payload("x");
+        other.send(record, SOON).await.unwrap();
+    }
+    other
 }

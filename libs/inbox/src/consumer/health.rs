@@ -10,7 +10,7 @@ use super::{
     watermarks::{Positions, Watermarks},
 };
 
-const OPEN_TRANSACTION: &str = "a producer has left a transaction open there, and Kafka delivers nothing behind it \
+pub(super) const OPEN_TRANSACTION: &str = "a producer has left a transaction open there, and Kafka delivers nothing behind it \
     until that ends; kafka-transactions.sh describe-producers names the producer";
 
 /// Whether the consumer can read messages.

@@ -15,6 +15,7 @@ mod health;
 mod leave;
 mod metrics;
 mod offsets;
+mod open_transactions;
 mod options;
 mod overflow;
 mod poll;
@@ -27,5 +28,6 @@ mod window;
 mod worker;
 
 pub use health::Health;
+pub use open_transactions::OpenTransactionCheck;
 pub use options::ConsumerOptions;
 pub use run::Consumer;

@@ -30,6 +30,7 @@ pub(crate) type Positions = HashMap<TopicPartition, i64>;
 pub(crate) type Watermarks = HashMap<TopicPartition, Progress>;
 
 /// Its thread stops when this value is dropped.
+#[derive(Debug)]
 pub(crate) struct WatermarkClient {
     requests: mpsc::SyncSender<Positions>,
     responses: mpsc::Receiver<Watermarks>,

@@ -132,6 +132,8 @@ pub(super) fn start_upkeep(
 ) {
     let intake = startup.shutdown.intake();
     let topics = Service::ALL.map(|service| (service, service.topic(&settings.topic_prefix)));
+    let (health, followed) = tokio::sync::watch::channel(Ok(()));
+    startup.follow_optional("history", followed, Clone::clone);
     let history = HistoryProjector {
         pool: app.pool.clone(),
         reader: TopicReader {
@@ -140,6 +142,8 @@ pub(super) fn start_upkeep(
             group: settings.consumer_group(),
             topics: topics.into(),
             installation: installation.id,
+            instance_id: settings.instance_id.clone(),
+            health,
         },
         owner: settings.instance_id.clone(),
         keep: startup.retention.history,

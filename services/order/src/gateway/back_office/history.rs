@@ -13,17 +13,22 @@ use rdkafka::{
 };
 use serde::Deserialize;
 use tercet_connect::kafka::{KafkaConsumer, KafkaSettings};
+use tercet_inbox::{ConsumerOptions, OpenTransactionCheck};
 use tercet_model::installation::{HEADER, is_foreign};
 use tercet_order_model::Service;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 use uuid::Uuid;
 
-use crate::domain::back_office::history::{Event, Position};
+use crate::{
+    domain::back_office::history::{Event, Position},
+    error::BoxError,
+};
 
 const BATCH_TIME: Duration = Duration::from_millis(500);
 const BATCH_RECORDS_MAX: u64 = 1000;
 const METADATA_EVERY: Duration = Duration::from_secs(30);
+const CHECK_EVERY: Duration = Duration::from_secs(5);
 const METADATA_TIMEOUT: Duration = Duration::from_secs(5);
 /// Several times an order with the most lines.
 const PAYLOAD_BYTES_MAX: usize = 32 * 1024;
@@ -49,9 +54,12 @@ pub(crate) struct TopicReader {
     pub(crate) topics: BTreeMap<Service, String>,
     /// Of the order database. The participants' databases have other ones.
     pub(crate) installation: Uuid,
+    pub(crate) instance_id: String,
+    /// An error while a producer's open transaction hides records.
+    pub(crate) health: watch::Sender<Result<(), String>>,
 }
 
-pub(crate) type Batches = mpsc::Receiver<KafkaResult<Batch>>;
+pub(crate) type Batches = mpsc::Receiver<Result<Batch, BoxError>>;
 
 impl TopicReader {
     /// Reads on a thread until the receiver is dropped. The channel ends after an error, and when partitions or
@@ -59,7 +67,9 @@ impl TopicReader {
     pub(crate) fn start(self, offsets: Offsets) -> Batches {
         let (batches, receiver) = mpsc::channel(1);
         std::thread::spawn(move || {
-            if let Err(error) = self.read(offsets, &batches) {
+            let read = self.read(offsets, &batches);
+            self.set_health(Ok(()));
+            if let Err(error) = read {
                 let _ = batches.blocking_send(Err(error));
             }
         });
@@ -69,8 +79,8 @@ impl TopicReader {
     fn read(
         &self,
         mut offsets: Offsets,
-        batches: &mpsc::Sender<KafkaResult<Batch>>,
-    ) -> KafkaResult<()> {
+        batches: &mpsc::Sender<Result<Batch, BoxError>>,
+    ) -> Result<(), BoxError> {
         let credentials = self.kafka.version();
         let mut config = self.kafka.client_config(&self.brokers);
         config
@@ -95,10 +105,20 @@ impl TopicReader {
             assignment.add_partition_offset(topic, *partition, start)?;
         }
         consumer.assign(&assignment)?;
+        let mut options =
+            ConsumerOptions::new(&self.brokers, &self.group, Vec::new(), &self.instance_id);
+        options.kafka = self.kafka.clone();
+        let (transactions, mut check_at) = (OpenTransactionCheck::start(&options)?, Instant::now());
         loop {
             let until = Instant::now() + METADATA_EVERY;
             while Instant::now() < until {
                 let batch = self.poll(&consumer, &mut offsets)?;
+                if check_at <= Instant::now() {
+                    check_at = Instant::now() + CHECK_EVERY;
+                    if let Some(health) = transactions.check(&consumer.position()?) {
+                        self.set_health(health);
+                    }
+                }
                 if batches.blocking_send(Ok(batch)).is_err() || self.kafka.version() != credentials
                 {
                     return Ok(());
@@ -108,6 +128,11 @@ impl TopicReader {
                 return Ok(());
             }
         }
+    }
+
+    fn set_health(&self, health: Result<(), String>) {
+        self.health
+            .send_if_modified(|known| std::mem::replace(known, health) != *known);
     }
 
     fn partitions(&self, consumer: &KafkaConsumer) -> KafkaResult<BTreeSet<(&str, i32)>> {
