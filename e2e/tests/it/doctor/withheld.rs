@@ -284,3 +284,55 @@ async fn open_transaction(fixture: &Fixture, service: Service) -> FutureProducer
     }
     other
 }
+
+#[test]
+#[ignore = "slow: make test-all"]
+fn lock_that_the_saga_does_not_need_is_not_its_cause() {
+    fixture::run(async {
+        let fixture = Fixture::start("other-lock", |options| options).await;
+        fixture.api.offer(SKU, 1).await;
+        let fail = "ALTER TABLE payments ADD CONSTRAINT on_purpose CHECK (false) NOT VALID";
+        run(&fixture, Service::Payment, fail).await;
+        let order_id = fixture.api.place(VISA, &[(SKU, 1)]).await.order_id;
+        let why = async || {
+            fixture
+                .tercet(&format!("why {order_id} --json"), NO_VARIABLES)
+                .await
+                .1
+        };
+        eventually("the charge fails", SOON, async || {
+            why().await.find("NO_ACK")
+        })
+        .await;
+
+        let (databases, mut holders) = (fixture.stack.databases(), Vec::new());
+        for (url, lock) in [
+            (
+                &databases.order.admin_url,
+                "BEGIN; LOCK products IN SHARE MODE",
+            ),
+            (
+                &databases.inventory.admin_url,
+                "BEGIN; LOCK stock_journal IN SHARE MODE",
+            ),
+        ] {
+            let mut holder = PgConnection::connect(url).await.unwrap();
+            sqlx::raw_sql(lock).execute(&mut holder).await.unwrap();
+            holders.push(holder);
+        }
+        let output = why().await;
+        assert!(
+            output.contains("NO_ACK") && !output.contains("LOCK_HELD"),
+            "{output}"
+        );
+        drop(holders);
+        run(
+            &fixture,
+            Service::Payment,
+            "ALTER TABLE payments DROP CONSTRAINT on_purpose",
+        )
+        .await;
+        fixture.api.ended(&order_id).await;
+        fixture.close().await;
+    });
+}

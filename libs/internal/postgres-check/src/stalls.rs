@@ -4,19 +4,23 @@ use sqlx::{AssertSqlSafe, FromRow, PgConnection, Row as _, postgres::PgRow};
 
 use crate::{Fault, Requirements};
 
-/// This SQL condition is true while a statement that began 2 s ago waits for a synchronous standby. No timeout ends that
+/// This SQL condition is true while a statement in this database that began 2 s ago waits for a synchronous standby. No timeout ends that
 /// wait. A role without `pg_monitor` sees only its own commits.
-pub const COMMIT_WAITS: &str = "CASE current_setting('synchronous_standby_names') WHEN '' THEN false ELSE EXISTS (
-    SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND state_change < clock_timestamp() - interval '2 s') END";
+pub const COMMIT_WAITS: &str =
+    "CASE current_setting('synchronous_standby_names') WHEN '' THEN false ELSE EXISTS (
+    SELECT FROM pg_stat_activity WHERE (datname, wait_event) = (current_database(), 'SyncRep')
+       AND state_change < clock_timestamp() - interval '2 s') END";
 
-/// Identifies each commit that waits for a standby now.
-const WAITING: &str = "SELECT ARRAY(SELECT concat(pid, state_change) FROM pg_stat_activity WHERE wait_event = 'SyncRep')";
+/// Identifies each commit that waits for a standby now. One procedure may make many.
+const WAITING: &str =
+    "SELECT ARRAY(SELECT concat_ws(' ', pid, state_change, backend_xid) FROM pg_stat_activity
+                                   WHERE (datname, wait_event) = (current_database(), 'SyncRep'))";
 
 /// Selects the lock that is in the way of writes to one of the tables `$1`. One that is only requested counts too,
 /// because later statements queue behind it. A prepared transaction has no process.
 ///
-/// Locks of the type `tuple` name a table too, but belong to a session that waits for a row. If that has lasted a
-/// second, the row's holder is selected.
+/// Locks of the type `tuple` name a table too, but belong to a session that waits for a row. If `$2` is true and
+/// that has lasted a second, the row's holder is selected.
 const TABLE_LOCK: &str = "
     WITH locks AS MATERIALIZED (SELECT * FROM pg_locks),
     own AS (SELECT locks.*, relname FROM locks JOIN pg_class ON oid = relation
@@ -31,7 +35,7 @@ const TABLE_LOCK: &str = "
         SELECT 2, holder.pid, holder.virtualtransaction, concat(' holds a row of the table ', relname, ', for which pid ', own.pid, ' waits')
           FROM own JOIN locks AS wait ON wait.pid = own.pid AND wait.waitstart < clock_timestamp() - interval '1 s'
                    JOIN locks AS holder ON holder.transactionid = wait.transactionid AND holder.granted
-         WHERE own.locktype = 'tuple')
+         WHERE $2 AND own.locktype = 'tuple')
     SELECT CASE WHEN pid IS NULL
                 THEN concat('a prepared transaction (', (
                      SELECT min(gid) FROM pg_prepared_xacts JOIN locks ON transactionid = transaction
@@ -46,19 +50,31 @@ impl Requirements {
     /// The query has failed.
     pub async fn table_lock(&self, connection: &mut PgConnection) -> sqlx::Result<Option<Fault>> {
         let tables: Vec<&str> = self.trials.iter().map(|(table, _sql)| *table).collect();
-        table_lock(connection, &tables).await
+        blocking_lock(connection, &tables, Locks::OfTables).await
     }
+}
+
+/// Which locks count.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Locks {
+    /// Those on a whole table.
+    OfTables,
+    /// Also one on a row for which another session waits.
+    OfTablesAndRows,
 }
 
 /// Returns a lock, or a request for one, that is in the way of writes to one of these tables in the session's path.
 ///
 /// # Errors
 /// The query has failed.
-pub async fn table_lock(
+pub async fn blocking_lock(
     connection: &mut PgConnection,
     tables: &[&str],
+    locks: Locks,
 ) -> sqlx::Result<Option<Fault>> {
-    let lock = sqlx::query_scalar(TABLE_LOCK).bind(tables);
+    let lock = sqlx::query_scalar(TABLE_LOCK)
+        .bind(tables)
+        .bind(locks == Locks::OfTablesAndRows);
     Ok(lock.fetch_optional(connection).await?.map(|what| Fault {
             what,
             remedy: "find out what that transaction does, and let its owner end it. Never end a session whose \
@@ -100,7 +116,8 @@ async fn same_commit_waits_for_a_second(connection: &mut PgConnection) -> sqlx::
     let before: Vec<String> = sqlx::query_scalar(WAITING)
         .fetch_one(&mut *connection)
         .await?;
-    let pause = sqlx::query("SELECT pg_sleep(1), pg_stat_clear_snapshot()");
+    // From a second on, sqlx would log it as slow.
+    let pause = sqlx::query("SELECT pg_sleep(0.9), pg_stat_clear_snapshot()");
     pause.execute(&mut *connection).await?;
     let after: Vec<String> = sqlx::query_scalar(WAITING).fetch_one(connection).await?;
     Ok(after.iter().any(|commit| before.contains(commit)))

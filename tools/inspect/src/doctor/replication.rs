@@ -11,6 +11,8 @@ use super::{Check, Purpose};
 pub(super) struct Replication {
     /// Those that are connected, and those that have a slot and are not.
     standbys: i64,
+    /// The rows of `pg_stat_replication`. Neon's standby has none.
+    connected: i64,
     standby_names: String,
     commit: String,
     missing: Option<Fault>,
@@ -26,11 +28,13 @@ impl Replication {
                        AND NOT EXISTS (SELECT FROM pg_replication_slots
                                        WHERE active_pid = pid AND (slot_type = 'logical' OR temporary)))
                     + (SELECT count(*) FROM pg_replication_slots WHERE slot_type = 'physical' AND NOT active),
-                    current_setting('synchronous_standby_names'), current_setting('synchronous_commit')",
+                    (SELECT count(*) FROM pg_stat_replication), current_setting('synchronous_standby_names'), current_setting('synchronous_commit')",
         );
-        let (standbys, standby_names, commit) = settings.fetch_one(&mut *connection).await?;
+        let (standbys, connected, standby_names, commit) =
+            settings.fetch_one(&mut *connection).await?;
         Ok(Self {
             standbys,
+            connected,
             standby_names,
             commit,
             missing: missing_standby(connection).await?,
@@ -62,6 +66,12 @@ impl Replication {
                 format!("asynchronous, synchronous_commit is local: a failover {LOSES}"),
                 set_commit,
             ),
+            _ if self.connected == 0 => {
+                let found = format!(
+                    "synchronous to {names}; pg_stat_replication lists no standby, but no commit is seen to wait"
+                );
+                return Some(Check::ok(purpose, name, found));
+            }
             _ => return Some(Check::ok(purpose, name, format!("synchronous to {names}"))),
         };
         Some(Check::warning(purpose, name, found, remedy))
@@ -84,10 +94,12 @@ mod tests {
             (1, "ANY 1 (a, b)", "local", Some(Warning)),
             (1, "*", "off", Some(Warning)),
             (1, "*", "on", Some(Ok)),
+            (0, "walproposer", "on", Some(Ok)),
             (2, "a", "remote_write", Some(Ok)),
         ] {
             let replication = Replication {
                 standbys,
+                connected: standbys,
                 standby_names: names.to_owned(),
                 commit: commit.to_owned(),
                 missing: None,

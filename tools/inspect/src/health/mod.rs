@@ -83,10 +83,12 @@ pub(crate) fn database_error(error: &sqlx::Error) -> String {
         return refusal;
     }
     match error {
-        // PgBouncer has no code of its own for that.
+        // PgBouncer and Supabase's pooler have no code of their own for that.
         sqlx::Error::Database(error)
             if error.code().as_deref() == Some(TOO_MANY_CONNECTIONS)
-                || error.message().contains("max_client_conn") =>
+                || ["max_client_conn", "Max client connections reached"]
+                    .iter()
+                    .any(|text| error.message().contains(text)) =>
         {
             format!("{CONNECTION_LIMIT}: {}", error.message())
         }

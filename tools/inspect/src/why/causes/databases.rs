@@ -31,11 +31,12 @@ pub(super) fn open_lock(facts: &Facts) -> Option<Finding> {
     };
     services.into_iter().find_map(|service| {
         let mut locks = facts.rows(service)?.locks.iter();
-        // A service sees the start of its own role's transactions only, and no other role should hold these
-        // rows. A lock on the whole table matters at any age: it is why nothing is known.
+        // A role sees the start of its own transactions only. For another's, the saga's wait stands in. A lock on
+        // the whole table matters at any age: it is why nothing is known.
         let lock = locks.find(|lock| {
             let hides_order = lock.row.is_none() && facts.order().is_none();
-            hides_order || lock.since.is_none_or(|since| since.age() >= LONG)
+            let since = lock.since.or(live.map(|live| live.saga.step_since));
+            hides_order || since.is_none_or(|since| since.age() >= LONG)
         })?;
         Some(describe(facts, live, service, lock))
     })

@@ -457,3 +457,15 @@ fn refund_that_failed_after_its_return_is_shown_as_owed() {
         "after the sale: 0.00 EUR refunded; 5.00 EUR owed"
     );
 }
+
+#[test]
+fn lock_of_unknown_age_is_no_cause_for_a_step_that_has_just_begun() {
+    let diagnosis = after(|facts| {
+        saga(facts).step_since = at(-20);
+        rows(facts, Service::Order).locks = vec![Lock {
+            since: None,
+            ..lock(0)
+        }];
+    });
+    assert_ne!(diagnosis.cause, Cause::LockHeld);
+}

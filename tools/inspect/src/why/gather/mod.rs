@@ -13,6 +13,7 @@ pub(super) use charges::extra_charges;
 use database::{Database, STEP_WITHIN};
 use futures::future::join_all;
 use tercet_client::service::{PerService, Service};
+use tercet_order_model::saga::StepInfo;
 use tercet_order_model::archive::{self, Tombstone};
 use tercet_postgres_check::{Fault, stalls};
 
@@ -60,13 +61,23 @@ pub(super) async fn gather_with_archive(endpoints: &Endpoints, text: &str) -> (F
     (facts, beside)
 }
 
+/// No step of a saga writes these tables.
+const BESIDE_A_LIVE_SAGA: [&str; 4] = [
+    "products",
+    "bulk_jobs",
+    "archived_orders",
+    "idempotency_keys",
+];
+
 /// Returns the first database that withholds progress, and the cause that this is. A lock counts only if
-/// `is_unexplained`, because it may be brief.
+/// `is_unexplained`, because it may be brief, and only where the saga's step writes.
 pub(super) async fn stall(
     endpoints: &Endpoints,
     facts: &Facts,
     is_unexplained: bool,
 ) -> Option<(Service, Cause, Fault)> {
+    let live = facts.saga().filter(|saga| saga.is_live());
+    let step = live.and_then(|saga| StepInfo::find(&saga.step));
     let ask = async |service: Service| {
         facts.no_answer(service).is_none().then_some(())?;
         let database = Database::open(service, endpoints.databases.urls()[service]).await;
@@ -74,10 +85,16 @@ pub(super) async fn stall(
         if let Some(fault) = standby.await? {
             return Some((service, Cause::DatabaseDown, fault));
         }
-        is_unexplained.then_some(())?;
-        let tables = model(service).locked_tables();
+        let is_needed = step.is_none_or(|step| [Service::Order, step.service].contains(&service));
+        (is_unexplained && is_needed).then_some(())?;
+        let mut tables = model(service).locked_tables();
+        tables.retain(|table| live.is_none() || !BESIDE_A_LIVE_SAGA.contains(table));
+        let locks = match step {
+            Some(step) if step.service != service => stalls::Locks::OfTables,
+            _ => stalls::Locks::OfTablesAndRows,
+        };
         let lock = database.step(move |connection| {
-            Box::pin(async move { stalls::table_lock(connection, &tables).await })
+            Box::pin(async move { stalls::blocking_lock(connection, &tables, locks).await })
         });
         Some((service, Cause::LockHeld, lock.await??))
     };

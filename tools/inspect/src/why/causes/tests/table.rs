@@ -58,6 +58,7 @@ pub(super) const TABLE: &[(Cause, Change)] = &[
             query: None,
             ..lock(0)
         };
+        saga(facts).step_since = at(-1_000);
         rows(facts, Service::Order).locks = vec![of_another_role];
     }),
     (Cause::DatabaseDown, |facts| {
