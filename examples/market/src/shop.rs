@@ -1,6 +1,6 @@
 //! The handlers: one on our own table, and the others at the bank and the courier.
 
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use reqwest::{Method, StatusCode, header::RETRY_AFTER};
 use serde::Serialize;
@@ -94,10 +94,23 @@ async fn send(
     let response = request.json(&body).send().await?;
     if response.status() == StatusCode::TOO_MANY_REQUESTS {
         let header = response.headers().get(RETRY_AFTER);
-        let seconds = header.and_then(|value| value.to_str().ok()?.parse().ok());
-        return Err(Error::retry_after(
-            seconds.map_or(SECOND, Duration::from_secs),
-        ));
+        let pause = header.and_then(|value| pause(value.to_str().ok()?));
+        return Err(Error::retry_after(pause.unwrap_or(SECOND)));
     }
     Ok(response.error_for_status()?.text().await?)
+}
+
+/// Reads `Retry-After`, which has seconds or a date.
+fn pause(retry_after: &str) -> Option<Duration> {
+    let until_date = || {
+        httpdate::parse_http_date(retry_after)
+            .ok()?
+            .duration_since(SystemTime::now())
+            .ok()
+    };
+    retry_after
+        .parse()
+        .ok()
+        .map(Duration::from_secs)
+        .or_else(until_date)
 }

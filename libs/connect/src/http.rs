@@ -1,10 +1,30 @@
 //! HTTP clients with TLS, and the rule for proxies.
 
-use std::net::IpAddr;
+use std::{
+    net::IpAddr,
+    time::{Duration, SystemTime},
+};
 
-use reqwest::{Client, ClientBuilder, Url};
+use reqwest::{
+    Client, ClientBuilder, Url,
+    header::{HeaderMap, RETRY_AFTER},
+};
 
 use crate::{Invalid, tls::ClientTls};
+
+/// Returns the pause that a response at the time `now` asks for, in whole seconds. `Retry-After` has seconds or an HTTP
+/// date, and any other text is ignored.
+pub fn retry_after(headers: &HeaderMap, now: SystemTime) -> Option<Duration> {
+    let text = headers.get(RETRY_AFTER)?.to_str().ok()?.trim();
+    let is_number = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+    Some(Duration::from_secs(if is_number {
+        text.parse().unwrap_or(u64::MAX)
+    } else {
+        let date = httpdate::parse_http_date(text).ok()?;
+        let left = date.duration_since(now).unwrap_or_default();
+        left.as_secs() + u64::from(left.subsec_nanos() > 0)
+    }))
+}
 
 /// A client for `url`, with the present content of the files of `tls`. It follows `HTTPS_PROXY`, `HTTP_PROXY` and
 /// `NO_PROXY` unless the host [`is_internal`].

@@ -28,7 +28,14 @@ pub enum Sender {
 pub fn sender(headers: &HeaderMap) -> Sender {
     let is_own = |origin: &str| {
         let parts = origin.split_once("://");
-        parts.is_some_and(|(_, host)| host == header(headers, "host"))
+        parts.is_some_and(|(scheme, host)| {
+            // A proxy may add the default port, which an origin never has.
+            let (own, port) = (
+                header(headers, "host"),
+                if scheme == "https" { ":443" } else { ":80" },
+            );
+            host.eq_ignore_ascii_case(own.strip_suffix(port).unwrap_or(own))
+        })
     };
     // Browsers leave out `Sec-Fetch-Site` over plain HTTP to other hosts than localhost.
     match (header(headers, "sec-fetch-site"), header(headers, "origin")) {
@@ -128,6 +135,13 @@ mod tests {
             let host = ("host", "localhost:8081");
             let sent = headers(&[host, ("sec-fetch-site", site), ("origin", origin)]);
             assert_eq!(sender(&sent), expected, "{site} {origin}");
+        }
+        for (host, expected) in [
+            ("Shop:80", Sender::SameOrigin),
+            ("shop:443", Sender::OtherOrigin),
+        ] {
+            let sent = headers(&[("host", host), ("origin", "http://shop")]);
+            assert_eq!(sender(&sent), expected, "{host}");
         }
     }
 }

@@ -29,9 +29,13 @@ const HSTS: (&str, &str) = ("strict-transport-security", "max-age=31536000");
 
 pub(crate) async fn check(
     State(console): State<Arc<Console>>,
-    request: Request,
+    mut request: Request,
     next: Next,
 ) -> Response {
+    // HTTP/2 has the host in `:authority`.
+    if let Some(Ok(host)) = request.uri().authority().map(|host| host.as_str().parse()) {
+        request.headers_mut().insert("host", host);
+    }
     let headers = request.headers();
     let hsts = is_https(&console, headers).then_some(HSTS);
     let mut response = if !is_known_host(headers, &console.settings.hosts) {

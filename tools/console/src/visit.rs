@@ -12,7 +12,7 @@ use axum::{
 use clap::Args;
 use tercet_client::{admin::Remotes, failure::Failure, view::SagaView};
 use tercet_connect::Secret;
-use tercet_service_kit::cross_site::header;
+use tercet_service_kit::{access::bearer, cross_site::header};
 use url::form_urlencoded;
 
 use crate::{
@@ -65,7 +65,7 @@ impl Visit {
         let session = console
             .sessions
             .find(&cookie(&parts.headers, sessions::COOKIE));
-        let forwarded = header(&parts.headers, "authorization").strip_prefix("Bearer ");
+        let forwarded = parts.headers.get("authorization").and_then(bearer);
         let token = match &session {
             Some(session) => session.token.clone(),
             None => sessions::token(forwarded.unwrap_or_default()),

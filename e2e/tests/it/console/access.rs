@@ -178,6 +178,8 @@ fn console_beyond_the_loopback_admits_an_operators_token() {
             let url = &console.url;
             let sagas = || http().get(format!("{url}/sagas"));
             assert_eq!(status(sagas().bearer_auth(&token)).await, 200);
+            let other_form = sagas().header("authorization", format!("bearer  {token}"));
+            assert_eq!(status(other_form).await, 200);
             let customer = issuer.token("ada", "customer");
             assert_eq!(status(sagas().bearer_auth(customer)).await, 401);
 

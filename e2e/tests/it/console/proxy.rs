@@ -180,3 +180,24 @@ async fn assert_own_tls_sends_hsts(fixture: &Fixture, files: &Files) {
     let response = request.send().await.unwrap();
     assert_eq!(header(&response, HSTS), "max-age=31536000");
 }
+
+#[test]
+fn proxy_may_name_the_host_in_http2() {
+    fixture::run(async {
+        let fixture = Fixture::start("console-h2c", |options| options).await;
+        let console = Console::start(&fixture, &[]).await;
+        let socket = tokio::net::TcpStream::connect(console.url.replace("http://", "")).await;
+        let (mut client, connection) = h2::client::handshake(socket.unwrap()).await.unwrap();
+        let mut tasks = tokio::task::JoinSet::new();
+        tasks.spawn(connection);
+        for (url, status) in [(&*console.url, 200), ("http://other.example", 421)] {
+            let request = ::http::Request::get(format!("{url}/sagas"))
+                .body(())
+                .unwrap();
+            client = client.ready().await.unwrap();
+            let (response, _) = client.send_request(request, true).unwrap();
+            assert_eq!(response.await.unwrap().status(), status, "{url}");
+        }
+        fixture.close().await;
+    });
+}

@@ -29,6 +29,10 @@ fn json_port_follows_the_conventions_of_http() {
         head_has_the_headers_of_get(&api).await;
         errors_name_fields_as_they_were_sent(&api).await;
         readmes_order_is_valid_by_the_schema(&api).await;
+        let compressed = api
+            .place("zipped", &basket())
+            .header("content-encoding", "gzip");
+        assert_eq!(send(compressed).await.status, 415);
         for path in ["/healthz", "/readyz"] {
             let check = async || send(api.get(path).header("host", "balancer")).await.status;
             eventually(path, SOON, async || (check().await == 200).then_some(())).await;

@@ -290,5 +290,6 @@ impl Scene {
             records.put_off
         ));
         assert!(records.label_calls < LABEL_CALLS_MAX);
+        assert_eq!(records.early_holds, 0);
     }
 }

@@ -3,7 +3,7 @@
 use std::{
     collections::{HashMap, VecDeque},
     sync::{Arc, Mutex, MutexGuard},
-    time::{Duration, Instant},
+    time::{Duration, Instant, SystemTime},
 };
 
 use axum::{
@@ -32,6 +32,9 @@ struct Request {
 pub(super) struct Records {
     pub(super) label_calls: usize,
     pub(super) put_off: usize,
+    first_hold: Option<(Uuid, httpdate::HttpDate)>,
+    /// Its repeats before that date.
+    pub(super) early_holds: usize,
     last_labels: VecDeque<Instant>,
     /// By path and key. `None` if it was deleted.
     created: HashMap<(String, String), Option<Request>>,
@@ -92,6 +95,22 @@ async fn answer(
     Json(request): Json<Request>,
 ) -> Response {
     let mut records = records.lock().unwrap();
+    // The first hold is put off until a date.
+    if path == "holds" {
+        #[expect(clippy::disallowed_methods, reason = "the header has a date")]
+        let now = SystemTime::now();
+        let until = httpdate::HttpDate::from(now + Duration::from_secs(5));
+        let is_first = records.first_hold.is_none();
+        let (sale, until) = *records.first_hold.get_or_insert((request.sale, until));
+        if sale == request.sale && now < SystemTime::from(until) {
+            records.early_holds += usize::from(!is_first);
+            return (
+                StatusCode::TOO_MANY_REQUESTS,
+                [(RETRY_AFTER, until.to_string())],
+            )
+                .into_response();
+        }
+    }
     if path == "labels" && !records.takes_label() {
         return (StatusCode::TOO_MANY_REQUESTS, [(RETRY_AFTER, "1")]).into_response();
     }

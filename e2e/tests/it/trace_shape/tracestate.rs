@@ -16,12 +16,16 @@ fn every_event_of_an_order_has_the_tracestate_of_its_caller() {
         let service = fixture.api.order_service();
         let basket = Basket::new("pm_card_visa", &[(SKU, 1)]);
         let mut request = service.keyed(basket.request(), "key").unwrap();
+        let (first, second) = STATE.split_once(',').unwrap();
+        let too_long = format!("a={0},b={0}", "x".repeat(250));
         for (name, value) in [
             ("traceparent", CUSTOMERS_CALL),
-            ("tracestate", STATE),
+            ("tracestate", first),
+            ("tracestate", &too_long),
+            ("tracestate", second),
             ("baggage", "user=ann"),
         ] {
-            request.metadata_mut().insert(name, value.parse().unwrap());
+            request.metadata_mut().append(name, value.parse().unwrap());
         }
         let placed = service.order_service().place_order(request).await.unwrap();
         let order_id = placed.into_inner().order.unwrap().order_id;
@@ -33,11 +37,9 @@ fn every_event_of_an_order_has_the_tracestate_of_its_caller() {
             assert!(!records.is_empty(), "{service}");
             for headers in records.iter().map(|record| &record.headers) {
                 assert!(headers["traceparent"].starts_with(&format!("00-{CUSTOMERS_TRACE}-")));
-                assert_eq!(
-                    headers.get("tracestate").map(String::as_str),
-                    Some(STATE),
-                    "{headers:?}"
-                );
+                let state = headers["tracestate"].split(',');
+                let short: Vec<_> = state.filter(|entry| entry.len() < 250).collect();
+                assert_eq!(short.join(","), STATE, "{headers:?}");
                 assert!(!headers.contains_key("baggage"));
             }
         }

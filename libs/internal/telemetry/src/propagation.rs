@@ -14,6 +14,7 @@ const TRACEPARENT: &str = "traceparent";
 const TRACESTATE: &str = "tracestate";
 /// W3C asks every system to pass on this much.
 const TRACESTATE_BYTES_MAX: usize = 512;
+const LONG_ENTRY: usize = 128;
 
 /// The context of the current span, to be stored in a row or sent with a message. Empty without a trace.
 pub fn current_headers() -> BTreeMap<String, String> {
@@ -27,13 +28,24 @@ pub fn current_headers() -> BTreeMap<String, String> {
 pub fn current_stored() -> Option<String> {
     let mut headers = current_headers();
     let traceparent = headers.remove(TRACEPARENT)?;
-    let state = headers
-        .get(TRACESTATE)
-        .filter(|state| state.len() <= TRACESTATE_BYTES_MAX);
+    let state = headers.get(TRACESTATE).map(|state| shortened(state));
+    let state = state.filter(|state| !state.is_empty());
     Some(match traceparent.strip_prefix("00-").zip(state) {
         Some((parent, state)) => format!("01-{parent}-{state}"),
         None => traceparent,
     })
+}
+
+/// Removes whole entries as W3C asks: first the long ones, and then from the end.
+fn shortened(state: &str) -> String {
+    let mut entries: Vec<&str> = state.split(',').collect();
+    let mut bytes = state.len();
+    while bytes > TRACESTATE_BYTES_MAX {
+        let long = entries.iter().rposition(|entry| entry.len() > LONG_ENTRY);
+        let removed = entries.remove(long.unwrap_or(entries.len() - 1));
+        bytes = bytes.saturating_sub(removed.len() + 1);
+    }
+    entries.join(",")
 }
 
 /// Returns the headers for a `traceparent`, or for a text of [`current_stored`].
@@ -83,7 +95,15 @@ pub fn inject_http(headers: &mut HeaderMap) {
 
 /// Makes `span` a child of the context in an HTTP request's headers.
 pub fn set_parent_from_http(span: &Span, headers: &HeaderMap) {
-    set_parent_context(span, &ReceivedHttp(headers));
+    let fields = headers.get_all(TRACESTATE).iter();
+    let fields: Vec<&str> = fields.filter_map(|field| field.to_str().ok()).collect();
+    set_parent_context(
+        span,
+        &ReceivedHttp {
+            headers,
+            state: fields.join(","),
+        },
+    );
 }
 
 fn inject(injector: &mut dyn Injector) {
@@ -143,14 +163,21 @@ impl Injector for Http<'_> {
     }
 }
 
-struct ReceivedHttp<'a>(&'a HeaderMap);
+struct ReceivedHttp<'a> {
+    headers: &'a HeaderMap,
+    /// All fields of `tracestate`. The propagator would read only the first.
+    state: String,
+}
 
 impl Extractor for ReceivedHttp<'_> {
     fn get(&self, key: &str) -> Option<&str> {
-        self.0.get(key)?.to_str().ok()
+        if key == TRACESTATE {
+            return Some(&self.state);
+        }
+        self.headers.get(key)?.to_str().ok()
     }
 
     fn keys(&self) -> Vec<&str> {
-        self.0.keys().map(HeaderName::as_str).collect()
+        self.headers.keys().map(HeaderName::as_str).collect()
     }
 }

@@ -102,7 +102,8 @@ impl Authenticator {
     }
 }
 
-fn bearer(header: &HeaderValue) -> Option<&str> {
+/// Returns the token in a value of `Authorization`.
+pub fn bearer(header: &HeaderValue) -> Option<&str> {
     let (scheme, token) = header.to_str().ok()?.split_once(' ')?;
     scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
 }

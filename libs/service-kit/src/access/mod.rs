@@ -9,7 +9,7 @@ mod jwt;
 mod key_set;
 mod keys;
 
-pub use authenticator::Authenticator;
+pub use authenticator::{Authenticator, bearer};
 pub use caller::{Caller, actor};
 
 /// Each method, as `package.Service/Method`, with the roles that may call it. All other methods are denied.

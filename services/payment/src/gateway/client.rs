@@ -339,10 +339,9 @@ impl HttpClient {
     }
 }
 
-/// Only in seconds, as Stripe sends it: a date would depend on the clocks of two machines.
+#[expect(clippy::disallowed_methods, reason = "for a date in the header")]
 fn retry_after(headers: &header::HeaderMap) -> Option<Duration> {
-    let seconds = headers.get(header::RETRY_AFTER)?.to_str().ok()?;
-    seconds.trim().parse().map(Duration::from_secs).ok()
+    http::retry_after(headers, std::time::SystemTime::now())
 }
 
 impl CallError {

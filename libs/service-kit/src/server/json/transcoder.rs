@@ -43,6 +43,8 @@ const OPENAPI: &str = "/openapi.json";
 /// The id with which a stream ends if it is complete. A browser's `EventSource` reconnects after every end, sends the
 /// last id, and stops only at the status 204.
 const END_ID: &str = "end";
+/// Values of `Content-Encoding`. Some clients put a charset there, which does no harm.
+const COMPRESSIONS: [&str; 6] = ["br", "compress", "deflate", "gzip", "x-gzip", "zstd"];
 
 pub(super) struct Transcoder {
     pub(super) guard: Guard,
@@ -76,6 +78,17 @@ impl Transcoder {
         let Some((route, parameters)) = routes::find(&self.routes, verb, path) else {
             return self.no_route(path);
         };
+        let codings = request.headers().get_all(header::CONTENT_ENCODING).iter();
+        let mut codings = codings.flat_map(|field| field.to_str().unwrap_or_default().split(','));
+        if verb != Method::GET
+            && codings.any(|coding| {
+                COMPRESSIONS
+                    .iter()
+                    .any(|known| coding.trim().eq_ignore_ascii_case(known))
+            })
+        {
+            return self.no_decoder();
+        }
         let has_ended = header(request.headers(), "last-event-id") == END_ID;
         let (uri, body) = (request.uri().clone(), Arc::default());
         let answer = async {
@@ -101,6 +114,20 @@ impl Transcoder {
             response,
         )
             .into_response()
+    }
+
+    fn no_decoder(&self) -> Response {
+        let message = "the body is compressed; send it without Content-Encoding";
+        let error = Problem::new(
+            self.errors.domain,
+            Code::Unimplemented,
+            UNIMPLEMENTED,
+            message,
+        );
+        let response = self
+            .errors
+            .response(StatusCode::UNSUPPORTED_MEDIA_TYPE, &error.into_status());
+        ([(header::ACCEPT_ENCODING, "identity")], response).into_response()
     }
 
     fn no_route(&self, path: &str) -> Response {

@@ -3,10 +3,8 @@
 
 use std::time::{Duration, SystemTime};
 
-use reqwest::{
-    StatusCode,
-    header::{HeaderMap, RETRY_AFTER},
-};
+use reqwest::{StatusCode, header::HeaderMap};
+use tercet_connect::http::retry_after;
 
 /// Also for `Retry-After`, so that one wrong header cannot stop an endpoint for days.
 const WAIT_MAX: Duration = Duration::from_hours(1);
@@ -44,8 +42,7 @@ impl Failure {
     }
 
     pub(crate) fn of_response(status: StatusCode, headers: &HeaderMap, now: SystemTime) -> Self {
-        let header = headers.get(RETRY_AFTER);
-        let retry_after = header.and_then(|value| parse_retry_after(value.to_str().ok()?, now));
+        let retry_after = retry_after(headers, now).map(|wait| wait.clamp(WAIT_MIN, WAIT_MAX));
         let effect = match (status.as_u16(), retry_after) {
             (410, _) => Effect::Disable,
             (429 | 502..=504, Some(wait)) => Effect::Throttle(wait),
@@ -77,22 +74,11 @@ impl Failure {
     }
 }
 
-/// The header has seconds or an HTTP date. Any other text is ignored.
-fn parse_retry_after(text: &str, now: SystemTime) -> Option<Duration> {
-    let is_number = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-    let seconds = if is_number {
-        text.parse().unwrap_or(u64::MAX)
-    } else {
-        let date = httpdate::parse_http_date(text).ok()?;
-        let left = date.duration_since(now).unwrap_or_default();
-        left.as_secs() + u64::from(left.subsec_nanos() > 0)
-    };
-    Some(Duration::from_secs(seconds).clamp(WAIT_MIN, WAIT_MAX))
-}
-
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
+
+    use reqwest::header::RETRY_AFTER;
 
     use super::*;
 
