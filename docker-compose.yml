@@ -282,6 +282,9 @@ services:
       PAYMENT_ADMIN_ADDR: payment-service:9102
       INVENTORY_ADMIN_ADDR: inventory-service:9103
       PAYMENT_GATEWAY_URL: http://gateway-sim:8090
+      # `trace` prints the first for your browser, and asks the second whether Jaeger runs.
+      TERCET_JAEGER_URL: http://localhost:${JAEGER_PORT:-16686}
+      TERCET_JAEGER_CHECK_URL: http://jaeger:16686
       <<: *kafka
     restart: "no"
 

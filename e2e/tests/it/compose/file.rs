@@ -207,3 +207,32 @@ fn no_file_of_the_clone_is_mounted() {
         }
     }
 }
+
+/// In its container, `localhost` is not where the browser finds Jaeger.
+#[test]
+fn trace_finds_jaeger_at_the_address_that_its_container_has() {
+    let (_, cli) = services()
+        .into_iter()
+        .find(|(name, _)| name == "tercet")
+        .unwrap();
+    let variable = "TERCET_JAEGER_CHECK_URL";
+    assert_eq!(cli["environment"][variable], "http://jaeger:16686");
+    fixture::run(async {
+        let fixture = Fixture::start("trace-link", |options| options).await;
+        fixture.api.offer("E2E-LINK", 1).await;
+        let order = fixture.api.place("pm_card_visa", &[("E2E-LINK", 1)]).await;
+        let jaeger = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let open = format!("http://{}", jaeger.local_addr().unwrap());
+        let closed = format!("http://127.0.0.1:{}", tercet_testbed::local::free_port());
+        for (checked, is_missed) in [(&open, false), (&closed, true)] {
+            let variables = [("TERCET_JAEGER_URL", &*closed), (variable, checked)];
+            let (_, output) = fixture
+                .tercet(&format!("trace {}", order.order_id), &variables)
+                .await;
+            assert!(output.contains("/trace/"), "{output}");
+            assert_eq!(output.contains("no Jaeger answers"), is_missed, "{output}");
+        }
+        fixture.api.ended(&order.order_id).await;
+        fixture.close().await;
+    });
+}

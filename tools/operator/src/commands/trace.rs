@@ -46,6 +46,9 @@ pub struct Trace {
     #[arg(long, value_name = "URL")]
     #[arg(env = "TERCET_JAEGER_URL", default_value = "http://localhost:16686")]
     jaeger_url: String,
+    /// Where this command reaches Jaeger, if your browser has another address for it, as in a container
+    #[arg(long, value_name = "URL", env = "TERCET_JAEGER_CHECK_URL")]
+    jaeger_check_url: Option<String>,
     #[command(flatten)]
     endpoints: Endpoints,
 }
@@ -86,10 +89,11 @@ impl Trace {
             trace_id: saga.trace_id,
         };
         screen.one(&address, |address, _| address.url.clone());
-        let jaeger = http_address(base).unwrap_or_else(|| base.to_owned());
+        let checked = self.jaeger_check_url.as_deref().unwrap_or(base);
+        let jaeger = http_address(checked).unwrap_or_else(|| checked.to_owned());
         if health::connect(&jaeger, TIMEOUT).await.is_err() {
             screen.message(&format!(
-                "no Jaeger answers at {base}: run one there, and start the services with \
+                "no Jaeger answers at {checked}: run one there, and start the services with \
                  OTEL_EXPORTER_OTLP_ENDPOINT=http://localhost:4317; `make up` has both, and so has `make demo JAEGER=1`"
             ));
         }
