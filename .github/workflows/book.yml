@@ -1,4 +1,4 @@
-# Publishes the manual. In the repository's settings, choose "GitHub Actions" as the source of Pages.
+# Publishes the manual, once you have chosen "GitHub Actions" as the source of Pages in the repository's settings.
 name: Book
 
 on:
@@ -12,6 +12,8 @@ concurrency: book
 
 jobs:
   build:
+    # Pages is off in a new repository and in every fork.
+    if: github.event.repository.has_pages
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:

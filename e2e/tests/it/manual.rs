@@ -178,3 +178,16 @@ fn is_quoted(source: &str, quoted: &str) -> bool {
     let parts = lines.split(|line| line.trim_matches([' ', '/', '-']) == "…");
     has_in_order(source, parts.map(|part| part.join(" ")))
 }
+
+/// Pages is off in a new repository and in every fork, whose first push must not fail.
+#[test]
+fn book_is_published_only_where_pages_is_on() {
+    let workflow = include_str!(concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../.github/workflows/book.yml"
+    ));
+    let workflow: serde_yaml_ng::Value = serde_yaml_ng::from_str(workflow).unwrap();
+    let jobs = &workflow["jobs"];
+    assert_eq!(jobs["build"]["if"], "github.event.repository.has_pages");
+    assert_eq!(jobs["publish"]["needs"], "build");
+}
