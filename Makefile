@@ -45,7 +45,9 @@ demo: ## Place thirteen orders that finish in different ways, then audit [KEEP=1
 TEMPORARY := $(or $(TMPDIR),/tmp)
 SERVER_FILES = $(or $(shell df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 && $$4 > 4000000 { print "/dev/shm" }'),$(TEMPORARY))
 test test-workspace: export TERCET_CONTAINERS = $(shell scripts/setup.sh containers)
-SUITE_RUN = $(if $(TERCET_CONTAINERS),$(CARGO) run --quiet --package tercet-testbed --features containers -- exec --,TMPDIR="$(SERVER_FILES)" $(TESTBED)) \
+# testcontainers reads no Docker context. Docker prints DOCKER_HOST here if that is set.
+IN_DOCKER = DOCKER_HOST="$$(docker context inspect -f '{{.Endpoints.docker.Host}}' || echo "$${DOCKER_HOST:-unix:///var/run/docker.sock}")"
+SUITE_RUN = $(if $(TERCET_CONTAINERS),$(IN_DOCKER) $(CARGO) run --quiet --package tercet-testbed --features containers -- exec --,TMPDIR="$(SERVER_FILES)" $(TESTBED)) \
   env TMPDIR="$(TEMPORARY)" $(TARGET)/suite
 test: setup ## Test the three services and their libraries, and orders end to end, on real PostgreSQL and Kafka: local ones, or else in Docker
 	@$(CARGO) build --workspace --bin tercet --bin testbed --bin suite --test mission

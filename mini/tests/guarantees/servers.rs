@@ -12,7 +12,9 @@ use testcontainers::{ImageExt, runners::AsyncRunner};
 use testcontainers_modules::kafka::apache::{KAFKA_PORT, Kafka};
 use testcontainers_modules::postgres;
 
-const NO_DOCKER: &str = "start Docker, or set POSTGRES_URL and KAFKA_BROKERS";
+/// testcontainers reads no Docker context, in which Colima and others name their socket.
+const NO_DOCKER: &str = "start Docker; if it runs, export DOCKER_HOST=$(docker context \
+    inspect -f '{{.Endpoints.docker.Host}}'); or set POSTGRES_URL and KAFKA_BROKERS";
 
 pub struct Servers {
     postgres: Url,
@@ -30,9 +32,11 @@ impl Servers {
         } else {
             let image = postgres::Postgres::default().with_tag("17");
             let container = image.start().await.context(NO_DOCKER)?;
+            // In a dev container, that is not the loopback.
+            let host = container.get_host().await?;
             let port = container.get_host_port_ipv4(5432).await?;
             containers.push(Box::new(container));
-            format!("postgres://postgres:postgres@127.0.0.1:{port}")
+            format!("postgres://postgres:postgres@{host}:{port}")
         };
 
         let brokers = if let Ok(brokers) = env::var("KAFKA_BROKERS") {
@@ -41,9 +45,10 @@ impl Servers {
             let image = Kafka::default().with_jvm_image().with_tag("4.3.1");
             let image = image.with_env_var("KAFKA_HEAP_OPTS", "-Xmx256m");
             let container = image.start().await.context(NO_DOCKER)?;
+            let host = container.get_host().await?;
             let port = container.get_host_port_ipv4(KAFKA_PORT).await?;
             containers.push(Box::new(container));
-            format!("127.0.0.1:{port}")
+            format!("{host}:{port}")
         };
 
         let postgres = postgres.parse().context("POSTGRES_URL is no URL")?;
