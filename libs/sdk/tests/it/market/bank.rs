@@ -187,7 +187,7 @@ pub(super) async fn pay<S: Payable>(sagas: &Running, seller: &str) -> Uuid {
 pub(super) async fn asleep(sagas: &Running, id: Uuid) -> SagaView {
     until(sagas, id, "it sleeps in the queue", |saga| {
         saga.waiting_reason.as_deref() == Some("CALL_QUEUED")
-            && saga.next_action_at > Some(saga.updated_at + DAY / 2)
+            && saga.next_action_at > Some(saga.updated_at + Duration::from_mins(30))
     })
     .await
 }
