@@ -91,8 +91,7 @@ async fn start(mut service: Service) -> Result<Running> {
     // Before the database is migrated, because a URL may be refused.
     let routes = Arc::new(service.routes(&mut startup)?);
     let instance = config.instance();
-    let parts = service.parts();
-    let migrations: Vec<_> = parts.map(|(name, own)| (name, &*own.migrations)).collect();
+    let migrations = service.all_migrations();
     let database = database::open(&mut startup, &config, &instance, &migrations).await?;
     let (pool, solo, db) = (database.pool, database.solo, database.application);
     restore::watch(&mut startup, &pool).boxed().await?;
@@ -198,6 +197,11 @@ impl Service {
     fn parts(&self) -> impl Iterator<Item = (&'static str, &Self)> {
         let local = self.local_participants.iter().map(|(name, it)| (*name, it));
         iter::once((self.config.name, self)).chain(local)
+    }
+
+    fn all_migrations(&self) -> Vec<(&'static str, &[&'static str])> {
+        let parts = self.parts();
+        parts.map(|(name, own)| (name, &*own.migrations)).collect()
     }
 
     fn program(&self) -> Program {

@@ -13,8 +13,8 @@ pub(super) use charges::extra_charges;
 use database::{Database, STEP_WITHIN};
 use futures::future::join_all;
 use tercet_client::service::{PerService, Service};
-use tercet_order_model::saga::StepInfo;
 use tercet_order_model::archive::{self, Tombstone};
+use tercet_order_model::saga::StepInfo;
 use tercet_postgres_check::{Fault, stalls};
 
 use super::{
