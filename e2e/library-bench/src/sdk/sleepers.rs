@@ -66,7 +66,9 @@ fn shop(config: Config) -> Service {
 pub(crate) async fn measure(postgres: &mut Postgres) -> Result {
     for queued in QUEUED {
         let market = Market::open(postgres).await?;
-        market.run("INSERT INTO tercet_paces VALUES ('shop/label', NULL, now() + interval '1 day')").await?;
+        market
+            .run("INSERT INTO tercet_paces VALUES ('shop/label', NULL, now() + interval '1 day')")
+            .await?;
         market.start::<Parcel>(queued).await?;
         market
             .until(
