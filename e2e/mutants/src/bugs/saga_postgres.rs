@@ -111,8 +111,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a refused credential uses up a saga's attempts",
         file: "libs/saga-postgres/src/protocol/client.rs",
-        before: "|| is_credential_refused(status) ||",
-        after: "|| (is_credential_refused(status) && false) ||",
+        before: "|| is_credential_refused(status)",
+        after: "|| (is_credential_refused(status) && false)",
         test: Unit("protocol::client::tests::refused_credential_is_an_outage"),
     },
 ];
