@@ -48,6 +48,13 @@ impl<S: Saga> TransitionBuilder<'_, S> {
         format!("the saga's deadline of {limit} has passed")
     }
 
+    pub(crate) fn has_yet_to_ask_after_deadline(&self) -> bool {
+        let passed = self
+            .saga_deadline()
+            .filter(|deadline| *deadline <= self.now);
+        passed.is_some() && self.instance.next_action_at <= passed
+    }
+
     /// Brings the timer forward to the deadline, or flags a saga that can no longer compensate.
     pub(crate) fn watch_saga_deadline(&mut self, before: Option<&Instance<S::Data>>) {
         let found = self.definition.find(&self.instance.step);
@@ -63,7 +70,7 @@ impl<S: Saga> TransitionBuilder<'_, S> {
             before.is_some_and(|saga| saga.waiting_reason.as_deref() == Some(CALL_QUEUED));
         let is_due = if was_queued && step.class == Class::Pivot {
             // Its participant refuses it now, unless it has made an attempt. So the saga asks first.
-            !self.sends()
+            !self.sends() && !self.has_yet_to_ask_after_deadline()
         } else {
             // Only the first transition after the deadline finds such a timer.
             before.and_then(|saga| saga.next_action_at) <= Some(deadline)

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use tercet_saga::{
-    Definition, Input, Jitter, Judgement, Saga, Saved, Status, Step, TIME_IS_UP, Timing,
+    CALL_STORED, Definition, Input, Jitter, Judgement, Notice, Saga, Saved, Status, Step,
+    TIME_IS_UP, Timing, Verdict,
     testing::{Conversation, Dialogue},
 };
 
@@ -86,6 +87,17 @@ fn saga_at_its_pivot_is_flagged_once_and_continues() {
     assert_eq!(saga.instance().stuck_reason.as_deref(), Some(TIME_IS_UP));
     saga.answer(DONE).wait(DEADLINE).is_not_stuck();
     assert_eq!(saga.answer(DONE).instance().status, Status::Completed);
+}
+
+#[test]
+fn queue_notice_that_arrives_after_the_deadline_begins_no_sleep() {
+    let stored = || Answer(Verdict::Info(Notice::Waiting(CALL_STORED.to_owned())));
+    let mut saga = Dialogue::start::<Ride>(());
+    saga.asks("offer").answer(DONE).asks("charge");
+    saga.answer(stored()).wait_without_engine(DEADLINE);
+    saga.answer(stored()).is_not_stuck();
+    saga.wait(Duration::ZERO).asks_again().is_not_stuck();
+    saga.answer(stored()).is_stuck(TIME_IS_UP);
 }
 
 #[test]

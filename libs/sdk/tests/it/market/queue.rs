@@ -74,7 +74,7 @@ async fn pivot_that_is_queued_at_the_deadline_is_never_called() {
         let at_the_deadline =
             "UPDATE sagas SET started_at = now() - interval '1 hour', next_action_at = now()";
         run(sagas, at_the_deadline).await;
-        let saga = until_status(sagas, queued, "COMPENSATED").await;
+        until_status(sagas, queued, "COMPENSATED").await;
         assert_eq!(
             report(sagas, queued).await.failure.unwrap().reason,
             "TIME_IS_UP"
@@ -83,8 +83,6 @@ async fn pivot_that_is_queued_at_the_deadline_is_never_called() {
             effects(sagas.db(), queued).await,
             ["reserved", "not reserved"]
         );
-        let lines = sagas.timeline(&saga).await.unwrap();
-        assert!(lines.iter().all(|line| line.entry != "STUCK"), "{lines:#?}");
 
         // A call that has begun may take effect, so its saga can only wait.
         assert_eq!(
