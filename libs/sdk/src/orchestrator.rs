@@ -75,6 +75,7 @@ fn request<S: Saga>(steps: &[Step<S>], sent: &Outgoing<Command>, payload: &Value
         follows,
         orchestrator: None,
         is_first: sent.direction == Direction::Forward && !sent.is_repeat && !sent.is_behind,
+        is_behind: sent.is_behind,
         begin_by: sent.begin_by,
     }
 }

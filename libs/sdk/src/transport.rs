@@ -120,10 +120,6 @@ pub(crate) async fn call_local(
     request: Request,
     within: Duration,
 ) -> Result<Heard, SendError> {
-    // In the lost time the saga has either finished or been undone, and only an operator can find out which.
-    if sent.is_behind && request.is_late() {
-        return Ok(Heard::Ack(Ack::InProgress));
-    }
     let name = sent.command.name;
     let invalid = |why: String| SendError::Rejected(format!("INVALID_REQUEST: {name}: {why}"));
     let entry = commands

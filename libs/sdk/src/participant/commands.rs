@@ -85,6 +85,13 @@ impl Entry {
     /// count as one of the step's errors, and slow commands would take all of the engine's sends.
     pub(crate) async fn submit(self: &Arc<Self>, request: Request, within: Duration) -> Admitted {
         let (key, host) = (&request.key, &self.executor.host);
+        // In the lost time its saga has either finished or been undone, and only an operator can find out which.
+        if request.is_behind && request.is_late() {
+            let is_decided = store::has_outcome(&host.pool, &request.command()).await;
+            if !is_decided.map_err(Error::from)? {
+                return Ok(Response::Ack(Ack::InProgress));
+            }
+        }
         let span = tracing::info_span!("handler", name = self.named().name, tercet.saga.id = %key.saga_id, tercet.saga.step = key.step);
         let transaction = Arc::clone(self)
             .transaction(request.clone())

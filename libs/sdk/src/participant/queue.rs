@@ -97,6 +97,7 @@ impl QueuedCall {
             follows: stored.follows,
             orchestrator: None,
             is_first: false,
+            is_behind: false,
             begin_by: time_left.and_then(|left| Instant::now().checked_add(seconds(left))),
         };
         Ok(Self {

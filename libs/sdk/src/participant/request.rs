@@ -52,6 +52,8 @@ pub(crate) struct Request {
     pub(crate) orchestrator: Option<String>,
     /// It is known to be the first send of a forward command.
     pub(crate) is_first: bool,
+    /// Both its saga and its guard may have lost commits in a restore.
+    pub(crate) is_behind: bool,
     /// No first outside call begins after this time.
     pub(crate) begin_by: Option<Instant>,
 }

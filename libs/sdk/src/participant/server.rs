@@ -79,16 +79,11 @@ impl ParticipantService for Server {
             follows: Follows::Unknown,
             orchestrator,
             is_first: false,
+            is_behind: both_were_restored,
             begin_by: within
                 .and_then(|millis| Instant::now().checked_add(Duration::from_millis(millis))),
         };
-        // It waits for an operator, as in one process.
-        let response = if both_were_restored && request.is_late() {
-            Ok(Response::Ack(Ack::InProgress))
-        } else {
-            entry.submit(request, ANSWER_WITHIN).await
-        };
-        let (ack, waiting_reason) = match response {
+        let (ack, waiting_reason) = match entry.submit(request, ANSWER_WITHIN).await {
             Ok(Response::Ack(ack)) => (ack, String::new()),
             Ok(Response::Waiting(reason)) => (Ack::InProgress, reason),
             Ok(Response::Queued(queued)) => {

@@ -196,6 +196,14 @@ pub(super) async fn is_new(pool: &PgPool, request: &Request) -> sqlx::Result<boo
         .await
 }
 
+pub(super) async fn has_outcome(pool: &PgPool, command: &OpenCommand) -> sqlx::Result<bool> {
+    let query = sqlx::query_scalar(
+        "SELECT EXISTS (SELECT FROM command_guards WHERE (saga_id, step, direction) = ($1, $2, $3) AND outcome IS NOT NULL)",
+    );
+    let query = query.bind(command.saga_id).bind(&command.step);
+    query.bind(command.direction.as_str()).fetch_one(pool).await
+}
+
 pub(super) async fn begin_wait(
     conn: &mut PgConnection,
     command: &OpenCommand,

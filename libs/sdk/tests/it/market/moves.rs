@@ -1,8 +1,10 @@
 //! Queued payouts whose services go down, are restored or split, or get other names and handlers.
 
 use tercet_sdk::{Outside, OutsideCall};
+use tercet_testbed::eventually;
 
 use super::{bank::*, limits::close_or_skip, restores::backup, *};
+use crate::library::TIMEOUT;
 
 fn config(name: &'static str, market: &Market) -> Config {
     let mut config = Config::new(name, market.0.url(), "");
@@ -103,6 +105,32 @@ async fn participant_that_was_down_does_not_pay_a_skipped_payout() {
     until_status(&others, pay::<Settlement>(&others, "cy").await, "COMPLETED").await;
     stop([others]).await;
     assert_eq!(outage.bank.count("bob"), 0);
+    outage.end(remote).await;
+}
+
+#[tokio::test]
+async fn report_that_leaves_out_a_skipped_payout_does_not_open_the_queue() {
+    let outage = Outage::begin().await;
+    outage.skip().await;
+    outage.lasts("1 minute").await;
+    let (market, of_bank) = (outage.market.0.pool(), outage.of_bank.0.pool());
+    // A whole page comes before the skip, and the next one does not arrive.
+    let page = "INSERT INTO tercet_sdk.tercet_abandoned
+                SELECT lpad(n::text, 32, '0')::uuid, 'older', 'bank', 'market' FROM generate_series(1, 500) AS n";
+    sqlx::query(page).execute(market).await.unwrap();
+    let cut = "ALTER TABLE tercet_sdk.tercet_abandoned ADD CONSTRAINT cut CHECK (step = 'older')";
+    sqlx::query(cut).execute(of_bank).await.unwrap();
+    let remote = start_bank(&outage.bank, &outage.of_bank, often()).await;
+    let sagas = orchestrator(config("market", &outage.market), &remote).await;
+    eventually("the page is reported", TIMEOUT, async || {
+        let untold = "SELECT FROM tercet_abandoned WHERE untold IS NOT NULL";
+        (run(&sagas, untold).await == 1).then_some(())
+    })
+    .await;
+    let open = "SELECT FROM tercet_orchestrators WHERE reported_at > now() - interval '1 minute'";
+    assert_eq!(run(&remote, open).await, 0);
+    stop([sagas]).await;
+    run(&remote, "ALTER TABLE tercet_abandoned DROP CONSTRAINT cut").await;
     outage.end(remote).await;
 }
 

@@ -248,6 +248,26 @@ async fn restored_sale_is_not_charged_after_its_deadline_without_an_operator() {
 }
 
 #[tokio::test]
+async fn restored_sale_that_was_charged_in_time_finishes_after_its_deadline() {
+    let (bank, market) = (Bank::default(), Market::new().await);
+    let sagas = bank.shop(market.0.url()).await;
+    let id = purchase(&sagas).await;
+    expire(&sagas, id).await;
+    until_status(&sagas, id, "COMPLETED").await;
+    stop([sagas]).await;
+    // The backup has the charge's reply, and its saga has not got it yet.
+    let at_pivot = "UPDATE tercet_sdk.sagas SET status = 'RUNNING', step = 'charge', command_id = id || ':charge:forward',
+                           wait = 'SENT', next_action_at = now(), started_at = now() - interval '3 days'";
+    let rewind = sqlx::query(at_pivot).execute(market.0.pool());
+    rewind.await.unwrap();
+    let restored = backup(&market).await;
+    let sagas = bank.shop(restored.0.url()).await;
+    until_status(&sagas, id, "COMPLETED").await;
+    stop([sagas]).await;
+    assert_eq!(bank.of(id), ["held", "charged"]);
+}
+
+#[tokio::test]
 async fn participant_that_has_lost_its_rows_still_undoes_its_call() {
     let (bank, [market, own]) = (Bank::default(), [Market::new().await, Market::new().await]);
     let start = async |database: &Market| {
