@@ -35,6 +35,7 @@ pub(crate) const ALL: &[Claim<Stripe>] = &[
     ("a hold moves no money, and its cancel makes no refund", |it| released_hold(it).boxed_local()),
     ("a challenge has a client secret, and with a return_url a redirect", |it| challenge(it).boxed_local()),
     ("error_on_requires_action declines a card that asks for a challenge", |it| no_challenge(it).boxed_local()),
+    ("a confirm can replace payment_method_types with allowed_payment_method_types", |it| allowed_types(it).boxed_local()),
     ("a confirmation token pays one intent only", |it| token(it).boxed_local()),
     ("its challenge has a redirect only with use_stripe_sdk=false", |it| token_challenge(it).boxed_local()),
     ("refunds cannot exceed the charge, and are listed at once", |it| refunds(it).boxed_local()),
@@ -178,6 +179,13 @@ async fn no_challenge(stripe: &Stripe) -> Result<()> {
     let form = [("error_on_requires_action", "true")];
     let declined = act(stripe, &intent, "confirm", &form).await?;
     declined.has(402, &[("/error/code", "authentication_required")])
+}
+
+async fn allowed_types(stripe: &Stripe) -> Result<()> {
+    let intent = create(stripe, &[VISA]).await?;
+    let form = [("allowed_payment_method_types[]", "card")];
+    let confirmed = act(stripe, &intent, "confirm", &form).await?;
+    confirmed.has(200, &[("/status", "succeeded")])
 }
 
 async fn token(stripe: &Stripe) -> Result<()> {

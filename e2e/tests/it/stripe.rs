@@ -62,7 +62,10 @@ fn confirmation_token_pays_once_and_an_older_token_is_refused() {
                 "pm_sim_confirm_acts_then_times_out",
                 "pm_sim_500_stored_once",
             ] {
-                assert_eq!(ends(&token(&fixture, card).await).await, paid, "{card}");
+                let of_stripe_js_9 = token(&fixture, card).await;
+                let of_stripe_js_10 = format!("{of_stripe_js_9}.allowed");
+                assert_eq!(ends(&of_stripe_js_9).await, paid, "{card}");
+                assert_eq!(ends(&of_stripe_js_10).await, paid, "{card}");
             }
             let saved = token(&fixture, "pm_card_visa_of_ada").await;
             assert_eq!(ends(&format!("cus_ada:{saved}")).await, paid);

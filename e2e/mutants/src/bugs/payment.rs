@@ -141,8 +141,8 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a charge is confirmed without its idempotency key",
-        file: "services/payment/src/gateway/http/intents.rs",
-        before: r#".header("idempotency-key", key("charge", payment_id, key_number))"#,
+        file: "services/payment/src/gateway/http/confirm.rs",
+        before: r#".header("idempotency-key", key(number))"#,
         after: "",
         test: Unit("tests::advance_payment::charge_with_a_lost_answer_is_captured_once"),
     },

@@ -373,3 +373,15 @@ impl CallError {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn retry_after_may_be_a_date() {
+        let date = "Fri, 01 Jan 2100 00:00:00 GMT".parse().unwrap();
+        let headers = [(header::RETRY_AFTER, date)].into_iter().collect();
+        assert!(retry_after(&headers) > Some(Duration::from_hours(24)));
+    }
+}

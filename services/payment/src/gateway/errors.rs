@@ -73,6 +73,12 @@ impl Error {
         }
     }
 
+    /// Returns whether it is a refusal whose message names this parameter.
+    pub(super) fn is_refusal_about(&self, status: StatusCode, parameter: &str) -> bool {
+        let message = self.message.as_deref().unwrap_or_default();
+        self.is_refusal(status) && message.contains(parameter)
+    }
+
     /// The intent in a final state that the error contains: after a decline, or because its state does not
     /// allow the call.
     pub(super) fn final_intent(&self) -> Option<port::Intent> {

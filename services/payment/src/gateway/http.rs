@@ -2,6 +2,7 @@
 
 mod answer;
 mod back_office;
+mod confirm;
 mod holds;
 mod intents;
 mod lists;

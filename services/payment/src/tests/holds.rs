@@ -256,7 +256,7 @@ async fn challenge_of_any_token_redirects_only_with_a_return_url() {
     let service = Service::start().await;
     for url in [RETURN_URL, ""] {
         let token = service.sim.confirmation_token(CHALLENGED).await;
-        for card in [CHALLENGED, token.as_str()] {
+        for card in [CHALLENGED, &token, &format!("{token}.allowed")] {
             let saga = service.hold_returning_to(Saga::new(), card, url).await;
             service.has_events(saga, "Challenged").await;
             assert_eq!(service.has_redirect(saga).await, !url.is_empty(), "{card}");

@@ -49,6 +49,8 @@ pub(crate) async fn confirm(
     mut request: PostRequest,
 ) -> HandlerResult {
     let confirmation_token = request.params.take("confirmation_token");
+    let allowed_types = request.params.take("allowed_payment_method_types[]");
+    tokens::check_types(confirmation_token.as_deref(), allowed_types.as_deref())?;
     let uses_sdk = match request.params.take("use_stripe_sdk").as_deref() {
         // A token has it on, and the request's value takes precedence.
         None => confirmation_token.is_some(),

@@ -26,6 +26,20 @@ pub(crate) async fn create(mut request: PostRequest) -> HandlerResult {
     ))
 }
 
+/// A token whose id ends in `.allowed` stands for one of Stripe.js 10, which no helper of Stripe's can make.
+pub(super) fn check_types(token: Option<&str>, allowed: Option<&str>) -> Result<(), ApiResponse> {
+    let message = match (token.map(|token| token.ends_with(".allowed")), allowed) {
+        (Some(true), None) => {
+            "The token's Elements used allowed_payment_method_types, and this intent does not."
+        }
+        (Some(false), Some(_)) => {
+            "The token's Elements used payment_method_types, and this request does not."
+        }
+        _ => return Ok(()),
+    };
+    Err(ApiResponse::refused("confirmation_token", message))
+}
+
 /// The token's card. Only one intent can use a token.
 pub(super) fn redeem(
     tables: &mut Tables<'_>,

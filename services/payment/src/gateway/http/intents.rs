@@ -5,11 +5,13 @@ use reqwest::RequestBuilder;
 use super::{
     HttpProcessor,
     answer::{failure, parse, parse_error, wrong_object},
+    confirm::send_confirm,
     key,
 };
 use crate::{
     domain::PaymentId,
     gateway::{
+        client::Answer,
         notes::note,
         port::{CardKind, Failure, Intent, IntentId, IntentRequest},
         wire,
@@ -17,38 +19,14 @@ use crate::{
 };
 
 impl HttpProcessor {
-    /// Sends a call that returns an intent, which some errors contain, too. An intent that is not
-    /// `expected` decides nothing.
+    /// Sends a call that returns an intent.
     pub(super) async fn send_for_intent(
         &self,
         call: &'static str,
         request: RequestBuilder,
         expected: impl Fn(&wire::Intent) -> bool + Send,
     ) -> Result<Intent, Failure> {
-        let answer = self.client.send(call, request).await?;
-        if answer.status.is_success() {
-            let intent: wire::Intent = parse(&answer.body)?;
-            return if expected(&intent) {
-                note(|notes| notes.charge_id = intent.charge_id());
-                Ok(intent.into())
-            } else {
-                Err(wrong_object())
-            };
-        }
-        let error = parse_error(&answer, expected)?;
-        if let Some(error) = &error
-            && let Some(intent) = error.final_intent()
-        {
-            note(|notes| {
-                notes.error = Some(error.describe(answer.status));
-                notes.charge_id = error
-                    .payment_intent
-                    .as_ref()
-                    .and_then(wire::Intent::charge_id);
-            });
-            return Ok(intent);
-        }
-        Err(failure(&answer, error))
+        intent_in(&self.client.send(call, request).await?, expected)
     }
 
     /// `reference` and `installation` are given apart from `intent`, because a key must be repeated with the fields
@@ -99,19 +77,42 @@ impl HttpProcessor {
             CardKind::Token(token) => token.confirmation_token(),
             CardKind::OneTime | CardKind::Saved => None,
         };
-        let request = self
-            .client
-            .post(&["payment_intents", &intent.0, "confirm"])?
-            .form(&[
-                // No customer is there to authenticate: such a card must be declined, not wait.
-                ("error_on_requires_action", Some("true")),
-                // A create accepts it only if it confirms, too.
-                ("off_session", is_saved_card.then_some("true")),
-                ("confirmation_token", token),
-            ])
-            .header("idempotency-key", key("charge", payment_id, key_number));
-        let call = "POST /v1/payment_intents/{id}/confirm";
-        self.send_for_intent(call, request, |received| received.id == intent.0)
-            .await
+        let fields = [
+            // No customer is there to authenticate: such a card must be declined, not wait.
+            ("error_on_requires_action", Some("true")),
+            // A create accepts it only if it confirms, too.
+            ("off_session", is_saved_card.then_some("true")),
+            ("confirmation_token", token),
+        ];
+        let key = |number| key("charge", payment_id, number);
+        let answer = send_confirm(&self.client, intent, key, key_number, fields).await?;
+        intent_in(&answer, |received| received.id == intent.0)
     }
+}
+
+/// Returns the answer's intent, which some errors contain, too. An intent that is not `expected` decides nothing.
+fn intent_in(answer: &Answer, expected: impl Fn(&wire::Intent) -> bool) -> Result<Intent, Failure> {
+    if answer.status.is_success() {
+        let intent: wire::Intent = parse(&answer.body)?;
+        return if expected(&intent) {
+            note(|notes| notes.charge_id = intent.charge_id());
+            Ok(intent.into())
+        } else {
+            Err(wrong_object())
+        };
+    }
+    let error = parse_error(answer, expected)?;
+    if let Some(error) = &error
+        && let Some(intent) = error.final_intent()
+    {
+        note(|notes| {
+            notes.error = Some(error.describe(answer.status));
+            notes.charge_id = error
+                .payment_intent
+                .as_ref()
+                .and_then(wire::Intent::charge_id);
+        });
+        return Ok(intent);
+    }
+    Err(failure(answer, error))
 }

@@ -3,6 +3,7 @@
 use super::{
     RETRIEVE_INTENT,
     answer::{failure, parse, parse_error, wrong_object},
+    confirm::send_confirm,
     key,
 };
 use crate::{
@@ -66,30 +67,29 @@ async fn send(
     use_sdk: Option<bool>,
 ) -> Result<Answer, Failure> {
     let use_sdk = use_sdk.map(|is_on| if is_on { "true" } else { "false" });
-    let post = |action| client.post(&["payment_intents", &intent.0, action]);
-    let confirm = |key_number, return_url: Option<&str>, token: Option<&str>| {
-        let request = post("confirm")?
-            .header("idempotency-key", key("hold", payment_id, key_number))
-            .form(&[
-                ("use_stripe_sdk", use_sdk),
-                ("return_url", return_url),
-                ("confirmation_token", token),
-            ]);
-        Ok::<_, Failure>(("POST /v1/payment_intents/{id}/confirm", request))
+    let confirm = async |key_number, return_url: Option<&str>, token: Option<&str>| {
+        let fields = [
+            ("use_stripe_sdk", use_sdk),
+            ("return_url", return_url),
+            ("confirmation_token", token),
+        ];
+        let key = |number| key("hold", payment_id, number);
+        send_confirm(client, intent, key, key_number, fields).await
     };
     let (name, request) = match call {
         HoldCall::Confirm {
             key_number,
             return_url,
-        } => confirm(key_number, return_url, None)?,
+        } => return confirm(key_number, return_url, None).await,
         HoldCall::ConfirmToken {
             key_number,
             return_url,
             token,
-        } => confirm(key_number, return_url, token.confirmation_token())?,
+        } => return confirm(key_number, return_url, token.confirmation_token()).await,
         HoldCall::Capture { key_number } => (
             "POST /v1/payment_intents/{id}/capture",
-            post("capture")?
+            client
+                .post(&["payment_intents", &intent.0, "capture"])?
                 .header("idempotency-key", key("capture", payment_id, key_number))
                 .form(&NO_FIELDS),
         ),
