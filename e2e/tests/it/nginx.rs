@@ -22,12 +22,13 @@ const SKU: &str = "E2E-NGINX";
 const NO_VARIABLES: &[(&str, &str)] = &[];
 
 /// What nginx does, and how `tercet` exits then.
-const ANSWERS: [(&str, Exit); 15] = [
+const ANSWERS: [(&str, Exit); 16] = [
     ("return 404;", Exit::Unreachable),
     ("return 502;", Exit::Unreachable),
     ("return 504;", Exit::Unreachable),
     ("return 400;", Exit::Unreachable),
     ("return 429;", Exit::Unreachable),
+    ("return 444;", Exit::Unreachable),
     ("return 301 https://shop.example;", Exit::Unreachable),
     ("return 200 '<html>maintenance</html>';", Exit::Unreachable),
     ("return 503 no;", Exit::Unreachable),
@@ -51,6 +52,14 @@ async fn charge(peer: &Peer) -> SendError {
     answer.await.unwrap_err()
 }
 
+async fn open_breaker(peer: &Peer) {
+    eventually("the breaker opens", SOON, async || {
+        let error = charge(peer).await.to_string();
+        error.find("circuit breaker is open")
+    })
+    .await;
+}
+
 #[tokio::test]
 #[ignore = "needs nginx: make test-all"]
 async fn each_answer_of_nginx_is_an_outage() {
@@ -65,13 +74,7 @@ async fn each_answer_of_nginx_is_an_outage() {
         let is_refused = peer.refusal().borrow().is_err();
         assert_eq!(is_refused, exit != Exit::Unreachable, "{answer}");
         if exit == Exit::Unreachable {
-            eventually("the breaker opens", SOON, async || {
-                charge(&peer)
-                    .await
-                    .to_string()
-                    .find("circuit breaker is open")
-            })
-            .await;
+            open_breaker(&peer).await;
         }
 
         let remote = Remote::new("payment-service", &nginx.url(), Duration::from_mins(1)).unwrap();
@@ -98,7 +101,10 @@ async fn nginx_without_http2_is_an_outage() {
 fn order_waits_for_a_service_behind_nginx_and_spends_no_attempt() {
     fixture::run(async {
         let upstream = NetworkProxy::to(format!("127.0.0.1:{}", free_port())).await;
-        let pass = format!("grpc_pass {};", upstream.address());
+        let pass = format!(
+            "if ($uri ~ Health) {{ return 404; }} grpc_pass {};",
+            upstream.address()
+        );
         let nginx = LocalNginx::start("http2", &pass).await.unwrap();
         let fixture = Fixture::start("nginx", |options| {
             options.with_variable(Part::Order(0), "ORDER_PAYMENT_URL", &nginx.url())
@@ -123,7 +129,15 @@ fn order_waits_for_a_service_behind_nginx_and_spends_no_attempt() {
         let (exit, output) = fixture.tercet("order list", &variables).await;
         assert!(exit == 5 && output.contains("HTTP 502"), "{exit}: {output}");
 
+        let peer = Peer::new("payment", &nginx.url()).unwrap();
+        open_breaker(&peer).await;
         upstream.redirect_to(fixture.stack.url(Part::Payment).replace("http://", ""));
+        eventually(
+            "the breaker closes without a route for its probe",
+            SOON,
+            async || matches!(charge(&peer).await, SendError::Rejected(_)).then_some(()),
+        )
+        .await;
         assert_eq!(fixture.api.ended(&order_id).await.state(), State::Confirmed);
         fixture.close().await;
     });

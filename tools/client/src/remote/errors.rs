@@ -35,6 +35,9 @@ pub(super) fn explain(service: &str, url: &str, method: &str, status: &Status) -
             let answer = format!("{} {}", code_name(code), status.message());
             ProxyAnswer::Other(answer.trim_end().to_owned()).into()
         }
+        Code::Internal if is_reset(status) => {
+            ProxyAnswer::Other("a reset of the call's stream".to_owned()).into()
+        }
         _ => ProxyAnswer::reveal(status.clone()),
     };
     let details = status.get_error_details();
@@ -90,6 +93,12 @@ pub(super) fn explain(service: &str, url: &str, method: &str, status: &Status) -
         ));
     }
     failure
+}
+
+fn is_reset(status: &Status) -> bool {
+    let causes = std::iter::successors(status.source(), |error| (**error).source());
+    let mut of_http2 = causes.filter_map(|error| error.downcast_ref::<h2::Error>());
+    of_http2.any(|error| error.is_reset() && error.is_remote())
 }
 
 fn exit_for(code: Code) -> Exit {
