@@ -181,3 +181,17 @@ impl Extractor for ReceivedHttp<'_> {
         self.headers.keys().map(HeaderName::as_str).collect()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_tracestate_loses_its_long_entries_and_then_its_last_ones() {
+        let entry = |key: char, bytes: usize| format!("{key}={}", "x".repeat(bytes - 2));
+        let short = ['a', 'b', 'c', 'd', 'e', 'f'].map(|key| entry(key, 100));
+        let state = format!("{},{}", entry('z', 129), short.join(","));
+        assert_eq!(shortened(&state), short[..5].join(","));
+        assert_eq!(shortened(&state[..432]), state[..432]);
+    }
+}
