@@ -170,24 +170,31 @@ stripe_tools() {
 }
 
 # Unpacked and not installed: an installation would start their servers.
+# from_debian "PACKAGE …" COMMAND…: runs the command in a folder with the files of these packages, without installing them.
+from_debian() (
+  folder=$(mktemp -d "$cache/debian.XXXXXX")
+  trap 'rm -rf "$folder"' EXIT
+  cd "$folder"
+  read -ra packages <<<"$1"
+  apt-get download -qq "${packages[@]}" 2>/dev/null || { apt-get update -qq && apt-get download -qq "${packages[@]}"; }
+  for package in *.deb; do dpkg -x "$package" .; done
+  "${@:2}"
+)
+
+move_prometheus() {
+  # Where promtool is a package of its own.
+  [ -x usr/bin/promtool ] || { apt-get download -qq promtool && dpkg -x promtool_*.deb .; }
+  mv usr/bin/prometheus-node-exporter "$cache/bin/node_exporter"
+  mv usr/bin/prometheus usr/bin/promtool "$cache/bin/"
+}
+
 prometheus_tools() {
   [ -x "$cache/bin/promtool" ] && return
   have promtool && have prometheus && have node_exporter && return
   have apt-get || fail "Prometheus is missing. Put prometheus, promtool and node_exporter on PATH (https://prometheus.io/download)."
   echo "setup: unpacking Prometheus, once"
   mkdir -p "$cache/bin"
-  (
-    folder=$(mktemp -d "$cache/prometheus.XXXXXX")
-    trap 'rm -rf "$folder"' EXIT
-    cd "$folder"
-    packages=(prometheus prometheus-node-exporter)
-    apt-get download -qq "${packages[@]}" 2>/dev/null || { apt-get update -qq && apt-get download -qq "${packages[@]}"; }
-    for package in *.deb; do dpkg -x "$package" .; done
-    # Where promtool is a package of its own.
-    [ -x usr/bin/promtool ] || { apt-get download -qq promtool && dpkg -x promtool_*.deb .; }
-    mv usr/bin/prometheus-node-exporter "$cache/bin/node_exporter"
-    mv usr/bin/prometheus usr/bin/promtool "$cache/bin/"
-  )
+  from_debian "prometheus prometheus-node-exporter" move_prometheus
 }
 
 nginx_tool() {
@@ -198,14 +205,7 @@ nginx_tool() {
     return
   fi
   have apt-get || fail "nginx is missing. Put it on PATH (https://nginx.org/en/download.html)."
-  (
-    folder=$(mktemp -d "$cache/nginx.XXXXXX")
-    trap 'rm -rf "$folder"' EXIT
-    cd "$folder"
-    apt-get download -qq nginx 2>/dev/null || { apt-get update -qq && apt-get download -qq nginx; }
-    dpkg -x nginx_*.deb .
-    mv usr/sbin/nginx "$cache/bin/"
-  )
+  from_debian nginx mv usr/sbin/nginx "$cache/bin/"
 }
 
 # Debian 12 has 1.18, without prepared statements in transaction mode. Debian 13's needs its own libc and loader.

@@ -10,8 +10,23 @@ use super::{
     watermarks::{Positions, Watermarks},
 };
 
-pub(super) const OPEN_TRANSACTION: &str = "a producer has left a transaction open there, and Kafka delivers nothing behind it \
+const OPEN_TRANSACTION: &str = "a producer has left a transaction open there, and Kafka delivers nothing behind it \
     until that ends; kafka-transactions.sh describe-producers names the producer";
+
+/// Returns the first partition that an open transaction blocks, with the reason for the health check.
+pub(super) fn withheld(watermarks: &Watermarks) -> Option<(TopicPartition, String)> {
+    let withheld = watermarks
+        .iter()
+        .filter(|(_, progress)| progress.is_withheld);
+    let (partition, progress) = withheld.min_by_key(|(partition, _)| *partition)?;
+    Some(unreadable(partition, progress.read_to, OPEN_TRANSACTION))
+}
+
+fn unreadable(partition: &TopicPartition, offset: i64, cause: &str) -> (TopicPartition, String) {
+    let (topic, number) = partition;
+    let reason = format!("cannot read partition {topic}/{number} at offset {offset}: {cause}");
+    (partition.clone(), reason)
+}
 
 /// Whether the consumer can read messages.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -107,19 +122,12 @@ impl Monitor {
             .iter()
             .filter(|&(partition, offset)| state.unread.get(partition) == Some(offset))
             .min();
-        let withheld = unread.iter().filter(|(partition, _)| {
-            watermarks
-                .get(*partition)
-                .is_some_and(|progress| progress.is_withheld)
-        });
-        let withheld = withheld
-            .min()
-            .map(|stuck| (stuck, OPEN_TRANSACTION.to_owned()));
-        if let Some((((topic, partition), offset), cause)) = withheld.or(stuck.zip(cause)) {
-            self.fail(&format!(
-                "cannot read partition {topic}/{partition} at offset {offset}: {cause}"
-            ));
-            state.unreadable = Some((topic.clone(), *partition));
+        let stuck = stuck.zip(cause);
+        let stuck =
+            stuck.map(|((partition, offset), cause)| unreadable(partition, *offset, &cause));
+        if let Some((partition, reason)) = withheld(watermarks).or(stuck) {
+            self.fail(&reason);
+            state.unreadable = Some(partition);
         } else {
             self.set(&Health::Ready);
             state.unreadable = None;

@@ -3,7 +3,7 @@
 use rdkafka::TopicPartitionList;
 
 use super::{
-    health::OPEN_TRANSACTION,
+    health::withheld,
     offsets::NO_OFFSET,
     options::ConsumerOptions,
     watermarks::{WatermarkClient, offsets},
@@ -29,16 +29,6 @@ impl OpenTransactionCheck {
         }
         self.0.request(read_to);
         let watermarks = self.0.response()?;
-        let withheld = watermarks
-            .iter()
-            .filter(|(_, progress)| progress.is_withheld);
-        let first = withheld
-            .map(|(partition, progress)| (partition, progress.read_to))
-            .min();
-        Some(first.map_or(Ok(()), |((topic, partition), offset)| {
-            Err(format!(
-                "cannot read partition {topic}/{partition} at offset {offset}: {OPEN_TRANSACTION}"
-            ))
-        }))
+        Some(withheld(&watermarks).map_or(Ok(()), |(_, reason)| Err(reason)))
     }
 }
