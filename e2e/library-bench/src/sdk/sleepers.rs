@@ -14,9 +14,9 @@ use crate::postgres::Postgres;
 const REPLICAS: usize = 3;
 const QUEUED: [i64; 3] = [500, 5_000, 50_000];
 const WAITING: [i64; 2] = [10_000, 100_000];
-const LABELS_PER_SECOND: u32 = 10;
-/// Two rounds of the engine's counts, and fewer labels than the shortest queue has.
-const MEASURED: Duration = Duration::from_secs(20);
+const LABELS_PER_SECOND: u32 = 8;
+/// Each replica checks its sleeping sagas once in this time. The shortest queue lasts longer.
+const MEASURED: Duration = Duration::from_mins(1);
 const STARTS_AT_ONCE: i64 = 100;
 const POLL: Duration = Duration::from_millis(500);
 const GIVE_UP_AFTER: Duration = Duration::from_mins(20);
@@ -76,6 +76,9 @@ pub(crate) async fn measure(postgres: &mut Postgres) -> Result {
                 queued,
             )
             .await?;
+        // A repeat overtakes its saga's first command, so those are still being sent.
+        let unchanged = "SELECT count(*) FROM sagas WHERE updated_at < now() - interval '3 s'";
+        market.until(unchanged, queued).await?;
         market.run("VACUUM ANALYZE").await?;
         market
             .run("UPDATE tercet_paces SET next_call = now()")
