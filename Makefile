@@ -97,7 +97,7 @@ build: setup-build ## Build every binary (debug)
 	$(CARGO) build --workspace --bins
 
 # mini is not a member of the workspace. With the labs' example it gets the features of the tests, and shares their build.
-BUILD_MINI = $(CARGO) build --package tercet-labs --package tercet-listings --bins --example listings
+BUILD_MINI = $(CARGO) build --package tercet-labs --package tercet-mini --bins --example listings
 
 # One build for everything that is run afterwards, to use all cores. Every call covers the whole
 # workspace: `-p` would resolve features differently, and build dependencies again.

@@ -5,15 +5,15 @@
 #![expect(clippy::print_stdout, reason = "the protocol")]
 
 use anyhow::{Context, Result, bail, ensure};
-use listings::crash::{HOOK, crash_point};
-use listings::inventory::stock;
-use listings::order::{self, idempotency::Keyed, orders::Order, saga};
-use listings::payment::charge::{Charge, charge};
-use listings::payment::refund::{Refund, refund};
-use listings::payment::{self, invoices, points, processor::Processor};
-use listings::polling::{Pass, repeat};
-use listings::step::{Outcome, Reason, Reply, Step};
-use listings::{consumer, guard, inbox, outbox, producer, relay, trace};
+use mini::crash::{HOOK, crash_point};
+use mini::inventory::stock;
+use mini::order::{self, idempotency::Keyed, orders::Order, saga};
+use mini::payment::charge::{Charge, charge};
+use mini::payment::refund::{Refund, refund};
+use mini::payment::{self, invoices, points, processor::Processor};
+use mini::polling::{Pass, repeat};
+use mini::step::{Outcome, Reason, Reply, Step};
+use mini::{consumer, guard, inbox, outbox, producer, relay, trace};
 use rdkafka::{ClientConfig, producer::FutureProducer};
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::{Value, json};

@@ -51,7 +51,7 @@ services:
       LISTEN_ADDR: 0.0.0.0:7102
       DATABASE_URL: postgres://postgres:postgres@payment-db
       PROCESSOR_URL: http://processor:7100
-      PROCESSOR_SECRET: sk_test_listings
+      PROCESSOR_SECRET: sk_test_mini
     depends_on:
       payment-db: { condition: service_healthy }
       topics: { condition: service_completed_successfully }

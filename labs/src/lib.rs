@@ -2,7 +2,7 @@
 //! The exceptions are `choreography` and `event-sourcing`, which each compare two designs that both work.
 //!
 //! `labs` has one file for each lab. `kit` has what they share: forced races and crashes, a broker, a card processor,
-//! and a small saga. The protected sides run the crate `listings`. docs/learn/README.md leads through the labs.
+//! and a small saga. The protected sides run the crate `mini`. docs/learn/README.md leads through the labs.
 
 #![warn(missing_docs)]
 

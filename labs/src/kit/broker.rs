@@ -3,7 +3,7 @@
 use std::cell::Cell;
 
 use anyhow::{Result, ensure};
-use listings::{outbox, relay};
+use mini::{outbox, relay};
 use serde_json::json;
 use sqlx::PgTransaction;
 use tokio::sync::Notify;

@@ -4,7 +4,7 @@ use anyhow::Result;
 
 use super::Db;
 
-/// For the table of `listings::inventory::stock`.
+/// For the table of `mini::inventory::stock`.
 pub(crate) const INSERT: &str = "INSERT INTO stock VALUES ('spoon', 50)";
 
 pub(crate) async fn is_unchanged(db: &Db) -> Result<bool> {

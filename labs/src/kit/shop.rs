@@ -1,7 +1,7 @@
-//! An order in three steps, each of another service, and their saga on `listings::order::saga`.
+//! An order in three steps, each of another service, and their saga on `mini::order::saga`.
 
 use anyhow::{Result, ensure};
-use listings::{
+use mini::{
     order::saga::{self, Command},
     polling::Pass,
     step::{Outcome, Reason, Reply, Step},

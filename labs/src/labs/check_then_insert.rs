@@ -1,7 +1,7 @@
 //! A SELECT cannot see what another transaction is about to commit. A unique index can.
 
 use anyhow::Result;
-use listings::inbox;
+use mini::inbox;
 use sqlx::PgConnection;
 use uuid::Uuid;
 

@@ -1,7 +1,7 @@
 //! The same three steps, by events alone and by an orchestrator. Both work.
 
 use anyhow::Result;
-use listings::{order::saga, outbox, step::Outcome};
+use mini::{order::saga, outbox, step::Outcome};
 use uuid::Uuid;
 
 use crate::{

@@ -1,7 +1,7 @@
 //! A client that gets no response must send its request again.
 
 use anyhow::Result;
-use listings::order::idempotency::{self, Keyed};
+use mini::order::idempotency::{self, Keyed};
 use serde_json::json;
 use sqlx::PgConnection;
 

@@ -1,7 +1,7 @@
 //! Two writes to two systems cannot be made atomic by choosing their order.
 
 use anyhow::Result;
-use listings::outbox;
+use mini::outbox;
 use sqlx::PgConnection;
 use uuid::Uuid;
 

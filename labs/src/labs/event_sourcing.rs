@@ -1,7 +1,7 @@
 //! The same order, stored as a row with an outbox, and as nothing but its events. Both work.
 
 use anyhow::{Context as _, Result};
-use listings::outbox;
+use mini::outbox;
 
 use crate::{
     kit::{Db, Pause, broker::enqueue, race},

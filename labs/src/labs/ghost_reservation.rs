@@ -1,7 +1,7 @@
 //! A client that reserves something may never come back.
 
 use anyhow::Result;
-use listings::{inventory::stock, polling::Pass, step::Outcome};
+use mini::{inventory::stock, polling::Pass, step::Outcome};
 use uuid::Uuid;
 
 use crate::{

@@ -1,7 +1,7 @@
 //! Row numbers are taken in one order, and committed in another.
 
 use anyhow::Result;
-use listings::outbox;
+use mini::outbox;
 use uuid::Uuid;
 
 use crate::{

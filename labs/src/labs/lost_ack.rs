@@ -1,7 +1,7 @@
 //! An outbox publishes at least once. The consumer must make it once.
 
 use anyhow::Result;
-use listings::{inbox, outbox};
+use mini::{inbox, outbox};
 use sqlx::PgTransaction;
 use uuid::Uuid;
 

@@ -1,7 +1,7 @@
 //! A compensation is no rollback: others have seen the step, and built on it.
 
 use anyhow::{Result, ensure};
-use listings::{inventory::stock, step::Outcome};
+use mini::{inventory::stock, step::Outcome};
 use uuid::Uuid;
 
 use crate::{

@@ -1,7 +1,7 @@
 //! A value that was read is already old.
 
 use anyhow::Result;
-use listings::inventory::stock;
+use mini::inventory::stock;
 use uuid::Uuid;
 
 use crate::{

@@ -1,7 +1,7 @@
 //! An outbox has its events in order. Publishing them in order takes more than ORDER BY.
 
 use anyhow::Result;
-use listings::outbox;
+use mini::outbox;
 use uuid::Uuid;
 
 use crate::{

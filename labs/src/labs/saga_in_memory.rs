@@ -1,7 +1,7 @@
 //! The next step of a function is stored in the process, and dies with it.
 
 use anyhow::Result;
-use listings::order::saga;
+use mini::order::saga;
 use uuid::Uuid;
 
 use crate::{

@@ -1,7 +1,7 @@
 //! A prepared transaction may neither commit nor roll back without its coordinator.
 
 use anyhow::Result;
-use listings::order::saga;
+use mini::order::saga;
 
 use crate::{
     kit::{

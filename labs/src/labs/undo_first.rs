@@ -1,7 +1,7 @@
 //! An undo must also stop a command that has not arrived yet.
 
 use anyhow::{Result, bail};
-use listings::{
+use mini::{
     guard,
     step::{Outcome, Step},
 };

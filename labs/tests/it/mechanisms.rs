@@ -1,6 +1,6 @@
 //! What the listings promise beyond the tests for ports.
 
-use listings::{inventory::stock, order::saga, relay};
+use mini::{inventory::stock, order::saga, relay};
 use serde_json::{Value, json};
 use sqlx::{PgPool, postgres::PgPoolOptions};
 use tercet_testbed::kafka;
@@ -247,7 +247,7 @@ async fn polls_read_few_rows_of_large_tables() {
 #[test]
 fn each_program_can_be_spawned() {
     fn can_be_spawned(_: impl Future + Send + 'static) {}
-    can_be_spawned(listings::order::run());
-    can_be_spawned(listings::payment::run());
-    can_be_spawned(listings::inventory::run());
+    can_be_spawned(mini::order::run());
+    can_be_spawned(mini::payment::run());
+    can_be_spawned(mini::inventory::run());
 }

@@ -135,7 +135,7 @@ fn manifest() -> String {
 /// dependencies are used.
 fn write_package(package: &Path) {
     let workspace = fs::read_to_string(root().join("Cargo.toml")).unwrap();
-    let own = manifest().replace("tercet-listings", "listings-mutant");
+    let own = manifest().replace("tercet-mini", "listings-mutant");
     let (without_tests, _) = own.split_once("[dev-dependencies]").unwrap();
     let manifest = format!(
         "{}[workspace]\n[dependencies.tercet-test-features]\npath = {}\nfeatures = ['tests', 'service']\n{}",

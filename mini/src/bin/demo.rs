@@ -5,10 +5,10 @@
 use std::{env, io, net::TcpListener, thread, time::Duration};
 
 use anyhow::{Context, Result, bail};
-use listings::proto::orders_client::OrdersClient;
-use listings::proto::{OrderId, OrderStatus, PlaceOrderRequest};
-use listings::service::{ORDER, PARTICIPANTS, variable};
-use listings::{grpc, shutdown};
+use mini::proto::orders_client::OrdersClient;
+use mini::proto::{OrderId, OrderStatus, PlaceOrderRequest};
+use mini::service::{ORDER, PARTICIPANTS, variable};
+use mini::{grpc, shutdown};
 use rdkafka::mocking::MockCluster;
 use reqwest::Url;
 use sqlx::{Postgres, migrate::MigrateDatabase};
@@ -47,7 +47,7 @@ async fn run(brokers: &str, children: &mut Vec<Child>) -> Result<()> {
             ("DATABASE_URL", &*empty_database(program.name).await?),
             ("KAFKA_BROKERS", brokers),
             ("PROCESSOR_URL", &format!("http://{processor}")),
-            ("PROCESSOR_SECRET", "sk_test_listings"),
+            ("PROCESSOR_SECRET", "sk_test_mini"),
         ];
         start(program.name, &program.address()?, &variables, children).await?;
     }
@@ -105,7 +105,7 @@ async fn start(
 async fn empty_database(program: &str) -> Result<String> {
     let mut url: Url =
         variable("POSTGRES_URL")?.parse().context("POSTGRES_URL is no URL")?;
-    url.set_path(&format!("listings_demo_{program}"));
+    url.set_path(&format!("mini_demo_{program}"));
 
     Postgres::drop_database(url.as_str())
         .await

@@ -1,4 +1,4 @@
 #[tokio::main]
 async fn main() -> anyhow::Result<()> {
-    listings::inventory::run().await
+    mini::inventory::run().await
 }

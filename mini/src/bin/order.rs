@@ -1,4 +1,4 @@
 #[tokio::main]
 async fn main() -> anyhow::Result<()> {
-    listings::order::run().await
+    mini::order::run().await
 }

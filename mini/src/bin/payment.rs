@@ -1,4 +1,4 @@
 #[tokio::main]
 async fn main() -> anyhow::Result<()> {
-    listings::payment::run().await
+    mini::payment::run().await
 }

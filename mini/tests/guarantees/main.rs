@@ -6,7 +6,7 @@ mod shop;
 
 use anyhow::Result;
 use futures::future::try_join_all;
-use listings::proto::{OrderId, OrderStatus, PlaceOrderRequest};
+use mini::proto::{OrderId, OrderStatus, PlaceOrderRequest};
 use shop::Shop;
 use sqlx::query;
 

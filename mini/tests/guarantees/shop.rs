@@ -4,9 +4,9 @@ use std::collections::HashMap;
 use std::{net::TcpListener, path::Path, time::Duration};
 
 use anyhow::{Context, Result, bail};
-use listings::grpc::channel;
-use listings::proto::{OrderProgress, PlaceOrderRequest};
-use listings::proto::{orders_client::OrdersClient, payment_client::PaymentClient};
+use mini::grpc::channel;
+use mini::proto::{OrderProgress, PlaceOrderRequest};
+use mini::proto::{orders_client::OrdersClient, payment_client::PaymentClient};
 use serde::Deserialize;
 use sqlx::{PgPool, query_scalar};
 use tokio::net::TcpStream;
@@ -105,7 +105,7 @@ impl Shop {
             .env("TOPIC_PREFIX", &self.topic_prefix)
             .env("INSTANCE", "only")
             .env("PROCESSOR_URL", format!("http://{}", self.addresses["processor"]))
-            .env("PROCESSOR_SECRET", "sk_test_listings")
+            .env("PROCESSOR_SECRET", "sk_test_mini")
             .env("RUST_LOG", std::env::var("RUST_LOG").unwrap_or("warn".into()));
         for (name, address) in &self.addresses {
             command.env(format!("{}_ADDR", name.to_uppercase()), address);

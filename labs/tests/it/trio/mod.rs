@@ -4,7 +4,7 @@ mod system;
 
 use std::{collections::BTreeSet, process::Stdio};
 
-use listings::proto::{OrderStatus, PlaceOrderRequest};
+use mini::proto::{OrderStatus, PlaceOrderRequest};
 use tercet_testbed::local::{LocalJaeger, LocalPostgres, PostgresOptions};
 use tercet_testbed::{kafka, postgres::TestDatabase, short_or_long};
 use tokio::io::{AsyncBufReadExt, BufReader};

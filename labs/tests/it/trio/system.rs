@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 
-use listings::proto::{OrderId, OrderProgress, PlaceOrderRequest, orders_client::OrdersClient};
+use mini::proto::{OrderId, OrderProgress, PlaceOrderRequest, orders_client::OrdersClient};
 use serde_json::Value;
 use sqlx::AssertSqlSafe;
 use tempfile::TempDir;
@@ -210,7 +210,7 @@ impl Trio {
     }
 
     pub(super) fn client(&self) -> OrdersClient<Channel> {
-        OrdersClient::new(listings::grpc::channel(&self.variables["ORDER_ADDR"]).unwrap())
+        OrdersClient::new(mini::grpc::channel(&self.variables["ORDER_ADDR"]).unwrap())
     }
 
     pub(super) async fn progress(&self, id: &str) -> OrderProgress {
