@@ -185,7 +185,11 @@ async fn allowed_types(stripe: &Stripe) -> Result<()> {
     let intent = create(stripe, &[VISA]).await?;
     let form = [("allowed_payment_method_types[]", "card")];
     let confirmed = act(stripe, &intent, "confirm", &form).await?;
-    confirmed.has(200, &[("/status", "succeeded")])
+    let expected = [
+        ("/status", "succeeded"),
+        ("/allowed_payment_method_types/0", "card"),
+    ];
+    confirmed.has(200, &expected)
 }
 
 async fn token(stripe: &Stripe) -> Result<()> {

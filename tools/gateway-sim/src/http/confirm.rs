@@ -28,6 +28,7 @@ use crate::{
 struct ConfirmParams {
     payment_method: Option<String>,
     confirmation_token: Option<String>,
+    allowed_type: Option<String>,
     /// `error_on_requires_action`.
     fails_on_action: bool,
     off_session: bool,
@@ -49,8 +50,6 @@ pub(crate) async fn confirm(
     mut request: PostRequest,
 ) -> HandlerResult {
     let confirmation_token = request.params.take("confirmation_token");
-    let allowed_types = request.params.take("allowed_payment_method_types[]");
-    tokens::check_types(confirmation_token.as_deref(), allowed_types.as_deref())?;
     let uses_sdk = match request.params.take("use_stripe_sdk").as_deref() {
         // A token has it on, and the request's value takes precedence.
         None => confirmation_token.is_some(),
@@ -71,6 +70,7 @@ pub(crate) async fn confirm(
         redirect,
         payment_method: request.params.take("payment_method"),
         confirmation_token,
+        allowed_type: request.params.take("allowed_payment_method_types[]"),
         fails_on_action: fails_on_action.as_deref() == Some("true"),
         off_session: match request.params.take("off_session").as_deref() {
             None | Some("false") => false,
@@ -166,6 +166,11 @@ fn begin(
         return Ok(NextStep::Respond(response));
     };
     let token = params.confirmation_token;
+    if let Err(refusal) = tokens::check_types(token.as_deref(), params.allowed_type.as_deref()) {
+        let stored = request.store_response(tables, refusal, app::now_seconds())?;
+        return Ok(NextStep::Respond(stored));
+    }
+    intent.allowed_type = params.allowed_type;
     let redeemed = token.map(|token| tokens::redeem(tables, &token, id));
     let card = match redeemed.transpose()?.transpose() {
         Ok(card) => params.payment_method.or(card),

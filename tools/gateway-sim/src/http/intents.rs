@@ -104,6 +104,7 @@ fn parse_create(headers: &HeaderMap, mut params: Params) -> Result<Intent, ApiRe
         payment_method,
         customer,
         off_session: false,
+        allowed_type: None,
         metadata,
         charge: None,
         last_decline: None,

@@ -83,6 +83,9 @@ pub(crate) struct Intent {
     /// Whether its last confirm said that the customer is not present.
     #[serde(default)]
     pub(crate) off_session: bool,
+    /// Its last confirm's `allowed_payment_method_types`.
+    #[serde(default)]
+    pub(crate) allowed_type: Option<String>,
     pub(crate) metadata: BTreeMap<String, String>,
     pub(crate) charge: Option<Charge>,
     pub(crate) last_decline: Option<Decline>,
@@ -209,6 +212,7 @@ impl Intent {
             "id": self.id,
             "object": "payment_intent",
             "amount": self.amount,
+            "allowed_payment_method_types": self.allowed_type.as_ref().map(|only| [only]),
             "amount_capturable": self.held(),
             "amount_received": self.captured(),
             "canceled_at": self.canceled_at,
@@ -242,6 +246,7 @@ mod tests {
             payment_method: Some("pm_card_visa".into()),
             customer: None,
             off_session: false,
+            allowed_type: None,
             metadata: BTreeMap::new(),
             charge: None,
             last_decline: None,
