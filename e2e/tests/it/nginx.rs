@@ -22,7 +22,7 @@ const SKU: &str = "E2E-NGINX";
 const NO_VARIABLES: &[(&str, &str)] = &[];
 
 /// What nginx does, and how `tercet` exits then.
-const ANSWERS: [(&str, Exit); 16] = [
+const ANSWERS: [(&str, Exit); 17] = [
     ("return 404;", Exit::Unreachable),
     ("return 502;", Exit::Unreachable),
     ("return 504;", Exit::Unreachable),
@@ -35,6 +35,7 @@ const ANSWERS: [(&str, Exit); 16] = [
     ("add_header grpc-status 14; return 204;", Exit::Unreachable),
     ("add_header grpc-status 12; return 204;", Exit::Unreachable),
     ("add_header grpc-status 13; return 204;", Exit::Unreachable),
+    ("add_header grpc-status 2; return 204;", Exit::Unreachable),
     ("add_header grpc-status 8; return 204;", Exit::Unreachable),
     ("return 401;", Exit::Refused),
     ("return 403;", Exit::Refused),

@@ -27,7 +27,7 @@ const RECOVERY_ADVICE: [&str; 3] = [
 pub(super) fn explain(service: &str, url: &str, method: &str, status: &Status) -> Failure {
     let status = &match status.code() {
         // Tercet's servers add a reason to these codes.
-        code @ (Code::Internal | Code::ResourceExhausted | Code::Unimplemented)
+        code @ (Code::Internal | Code::ResourceExhausted | Code::Unimplemented | Code::Unknown)
             if status.details().is_empty()
                 && status.source().is_none()
                 && ProxyAnswer::of(status).is_none() =>
@@ -89,7 +89,7 @@ pub(super) fn explain(service: &str, url: &str, method: &str, status: &Status) -
         failure.advice.push(advice.to_owned());
     } else if reason.is_none() && exit == Exit::Failed && url.starts_with("http://") {
         failure.advice.push(format!(
-            "if {service} uses TLS, its URL must begin with https://"
+            "if {service} uses TLS, its URL must begin with https://; a proxy before it needs HTTP/2"
         ));
     }
     failure
@@ -247,6 +247,7 @@ mod tests {
         let missing = "grpc-status header missing, mapped from HTTP status code";
         for (code, message, expected) in [
             (Code::Unknown, "transport error", "TLS"),
+            (Code::Unknown, "", "is its URL right"),
             (Code::Unimplemented, "", "is its URL right"),
             (Code::Unknown, &format!("{missing} 431"), "64 KiB"),
             (
@@ -255,7 +256,10 @@ mod tests {
                 "is its URL right",
             ),
         ] {
-            let status = Status::new(code, message);
+            let mut status = Status::new(code, message);
+            if expected == "TLS" {
+                status.set_source(std::sync::Arc::new(std::io::Error::other(message)));
+            }
             let advice = explain("order-service", "http://order", "GetOrder", &status).advice;
             assert!(
                 advice.len() == 1 && advice[0].contains(expected),
