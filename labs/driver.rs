@@ -7,13 +7,14 @@
 use anyhow::{Context, Result, bail, ensure};
 use mini::crash::{HOOK, crash_point};
 use mini::inventory::stock;
+use mini::migrations::FILES;
 use mini::order::{self, idempotency::Keyed, orders::Order, saga};
 use mini::payment::charge::{Charge, charge};
 use mini::payment::refund::{Refund, refund};
-use mini::payment::{self, invoices, points, processor::Processor};
+use mini::payment::{invoices, points, processor::Processor};
 use mini::polling::{Pass, repeat};
 use mini::step::{Outcome, Reason, Reply, Step};
-use mini::{consumer, guard, inbox, outbox, producer, relay, trace};
+use mini::{consumer, guard, producer, relay, trace};
 use rdkafka::{ClientConfig, producer::FutureProducer};
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::{Value, json};
@@ -76,8 +77,11 @@ impl Driver {
         let db = &self.db;
         Ok(match field::<String>(request, "do")?.as_str() {
             "schema" => {
-                let others = [outbox::SCHEMA, inbox::SCHEMA, stock::SCHEMA];
-                json!([order::SCHEMA, payment::SCHEMA, &others].concat())
+                let files = FILES.dirs().flat_map(|folder| folder.files());
+                let mut scripts: Vec<_> = files.filter_map(|file| file.contents_utf8()).collect();
+                // The test fills the stock, and expects one price for all products.
+                scripts.push("DELETE FROM stock; UPDATE prices SET cents = 2500");
+                json!(scripts)
             }
             "settings" => json!({
                 "producer": producer::settings(self.kafka.clone()).config_map(),
@@ -200,7 +204,7 @@ impl Driver {
 
     async fn consume(&self) -> Result<Pass> {
         let handle = |event| points::handle(&self.db, event);
-        consumer::run(&self.consumer_settings(), &self.topic, handle).await?;
+        consumer::run(&self.db, &self.consumer_settings(), &self.topic, handle).await?;
         Ok(Pass::Idle)
     }
 }

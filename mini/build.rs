@@ -4,6 +4,8 @@ use std::{env, error::Error, fs, path::Path};
 
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo:rerun-if-changed=shop.proto");
+    // Otherwise cargo would not notice a new file there.
+    println!("cargo:rerun-if-changed=migrations");
 
     let mut compiler = protox::Compiler::new(["."])?;
     compiler.include_source_info(true).include_imports(true);

@@ -7,7 +7,7 @@ x-program: &program
   pull_policy: never
   init: true
   healthcheck:
-    test: [CMD, bash, -c, ": </dev/tcp/127.0.0.1/$${LISTEN_ADDR##*:}"]
+    test: [CMD, health]
     interval: 2s
     start_period: 60s
 
@@ -79,6 +79,10 @@ services:
     environment: { LISTEN_ADDR: "0.0.0.0:7100", RECORDS_FILE: /records/intents }
     # It lasts as long as the databases' volumes: until `docker compose down`.
     volumes: [/records]
+    healthcheck:
+      test: [CMD, bash, -c, ": </dev/tcp/127.0.0.1/7100"]
+      interval: 2s
+      start_period: 60s
 
   kafka:
     image: apache/kafka:4.3.1

@@ -15,7 +15,7 @@ pub(crate) struct Lab {
     /// For the list: the protection, and the failure without it.
     pub(crate) summary: &'static str,
     pub(crate) story: &'static str,
-    /// Each side of each case gets a new database with these tables.
+    /// Each side of each case gets a new database with these tables. Each is SQL, or a path in `mini/migrations`.
     pub(crate) schema: &'static [&'static str],
     pub(crate) headings: [&'static str; 2],
     pub(crate) cases: &'static [Case],

@@ -6,7 +6,7 @@ use anyhow::{Error, Result};
 use rdkafka::consumer::{CommitMode, Consumer, StreamConsumer};
 use rdkafka::message::{Headers, OwnedMessage};
 use rdkafka::{ClientConfig, Message, Offset, TopicPartitionList};
-use sqlx::error::DatabaseError;
+use sqlx::{PgPool, error::DatabaseError, query};
 use tokio::task::spawn_blocking;
 use tracing::{Instrument, error, info_span};
 
@@ -25,6 +25,7 @@ pub fn settings(mut kafka: ClientConfig, group: &str) -> ClientConfig {
 /// Runs until the shutdown or an error. The next call continues at the committed
 /// offset.
 pub async fn run<F>(
+    db: &PgPool,
     settings: &ClientConfig,
     topic: &str,
     handle: impl Fn(Event) -> F,
@@ -38,7 +39,7 @@ where
     // It must not go on after an error: the next offset would cover this record.
     let mut result = Ok(());
     while result.is_ok() && !shutdown::is_requested() {
-        result = handle_next(&consumer, &handle).await;
+        result = handle_next(db, &consumer, &handle).await;
     }
 
     // Closing and committing block their thread until the broker answers.
@@ -47,6 +48,7 @@ where
 }
 
 async fn handle_next<F>(
+    db: &PgPool,
     consumer: &Arc<StreamConsumer>,
     handle: impl Fn(Event) -> F,
 ) -> Result<()>
@@ -60,13 +62,10 @@ where
     crash_point("consumer.received");
 
     if let Err(error) = deliver(&record, handle).await {
-        let (topic, partition, offset) =
-            (record.topic(), record.partition(), record.offset());
         if !is_unreadable(&error) {
-            let place = format!("partition {partition}, offset {offset}");
-            return Err(error.context(place));
+            return Err(error.context(place(&record)));
         }
-        error!(topic, partition, offset, "unreadable record skipped: {error:#}");
+        store_dead_letter(db, &record, &error).await?;
     }
     crash_point("consumer.handled");
 
@@ -93,6 +92,27 @@ fn is_unreadable(error: &Error) -> bool {
     let refusal = error.downcast_ref().and_then(sqlx::Error::as_database_error);
     let code = refusal.and_then(DatabaseError::code).unwrap_or_default();
     error.is::<serde_json::Error>() || code.starts_with("22") || code == "54000"
+}
+
+/// Kafka deletes the record after a while, so we keep a copy before we skip it.
+async fn store_dead_letter(
+    db: &PgPool,
+    record: &OwnedMessage,
+    error: &Error,
+) -> Result<()> {
+    // The error may quote the record, and PostgreSQL's text cannot hold NUL.
+    let (place, error) = (place(record), format!("{error:#}").replace('\0', ""));
+    let sql = "INSERT INTO dead_letters (place, key, payload, error)
+               VALUES ($1, $2, $3, $4)";
+    let insert = query(sql).bind(&place).bind(record.key()).bind(record.payload());
+    insert.bind(&error).execute(db).await?;
+    error!(place, "unreadable record moved to dead_letters: {error}");
+    Ok(())
+}
+
+fn place(record: &OwnedMessage) -> String {
+    let (topic, partition) = (record.topic(), record.partition());
+    format!("{topic}, partition {partition}, offset {}", record.offset())
 }
 
 fn traceparent(record: &OwnedMessage) -> Option<&str> {

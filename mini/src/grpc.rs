@@ -6,6 +6,7 @@ use anyhow::{Error, Result};
 use tokio::net::TcpListener;
 use tonic::transport::{Channel, Server, server::TcpIncoming};
 use tonic::{Request, Response, Status, service::Routes};
+use tonic_health::{pb::FILE_DESCRIPTOR_SET, server::health_reporter};
 use tonic_reflection::server::Builder;
 use tower::layer::layer_fn;
 use tracing::warn;
@@ -39,13 +40,16 @@ pub async fn serve(listener: TcpListener, name: &str, api: Routes) -> Result<()>
     // By reflection, grpcurl learns the messages without the .proto file.
     let reflection = Builder::configure()
         .register_encoded_file_descriptor_set(DESCRIPTORS)
+        .register_encoded_file_descriptor_set(FILE_DESCRIPTOR_SET)
         .with_service_name(name)
         .build_v1()?;
+    // It answers SERVING for as long as the server takes calls.
+    let (_reporter, health) = health_reporter();
 
     let connections = TcpIncoming::from(listener).with_nodelay(Some(true));
     Server::builder()
         .layer(layer_fn(Traced))
-        .add_routes(api.add_service(reflection))
+        .add_routes(api.add_service(reflection).add_service(health))
         .serve_with_incoming_shutdown(connections, shutdown::requested())
         .await?;
     Ok(())

@@ -8,15 +8,6 @@ use uuid::Uuid;
 use crate::crash::crash_point;
 use crate::step::{Outcome, Step};
 
-pub const SCHEMA: &str = "
-CREATE TABLE guards (
-    saga    uuid,
-    step    text,
-    outcome jsonb, -- null if the undo came first
-    undone  boolean NOT NULL DEFAULT false,
-    PRIMARY KEY (saga, step)
-)";
-
 /// Runs `work` for the first copy of a command. Later copies get its outcome.
 pub async fn run(
     tx: &mut PgTransaction<'_>,

@@ -6,13 +6,6 @@ use uuid::Uuid;
 
 use crate::crash::crash_point;
 
-pub const SCHEMA: &str = "
-CREATE TABLE inbox (
-    consumer text,
-    event_id uuid,
-    PRIMARY KEY (consumer, event_id)
-)";
-
 /// Commits the event's id together with its effect, unless the id is known.
 pub async fn once(
     db: &PgPool,

@@ -11,6 +11,7 @@ pub mod payment;
 
 // The way of an event.
 pub mod consumer;
+pub mod events;
 pub mod inbox;
 pub mod outbox;
 pub mod producer;
@@ -25,6 +26,7 @@ pub mod step;
 
 // What every program needs to run.
 pub mod crash;
+pub mod migrations;
 pub mod polling;
 pub mod service;
 pub mod shutdown;

@@ -8,21 +8,6 @@ use uuid::Uuid;
 
 use crate::trace;
 
-pub const SCHEMA: &str = "
-CREATE TABLE outbox (
-    position    bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
-    event_id    uuid NOT NULL DEFAULT gen_random_uuid(),
-    aggregate   text NOT NULL,
-    version     bigint NOT NULL,
-    name        text NOT NULL,
-    payload     jsonb NOT NULL,
-    traceparent text NOT NULL,
-    attempts    integer NOT NULL DEFAULT 0,
-    due_at      timestamptz NOT NULL DEFAULT now(),
-    UNIQUE (aggregate, version)
-);
-CREATE INDEX ON outbox (due_at, position)";
-
 /// What consumers get, as JSON.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Event {

@@ -6,14 +6,13 @@ use std::{env, time::Duration};
 use anyhow::{Context, Result, ensure};
 use opentelemetry_sdk::trace::SdkTracerProvider;
 use rdkafka::ClientConfig;
-use sqlx::{PgPool, query, query_scalar, raw_sql};
+use sqlx::PgPool;
 use tokio::{net::TcpListener, task::spawn_blocking, time::sleep};
 use tonic::service::Routes;
 use tracing::{info, warn};
 
-use crate::outbox::{self, Event};
-use crate::polling::repeat;
-use crate::{consumer, grpc, inbox, producer, relay, shutdown, trace};
+use crate::{consumer, grpc, migrations, producer, relay, shutdown, trace};
+use crate::{outbox::Event, polling::repeat};
 
 pub const ORDER: Program =
     Program { name: "order", api: "shop.Orders", port: 7101 };
@@ -82,8 +81,8 @@ pub struct Service {
 }
 
 impl Service {
-    /// Connects to the database, and creates `schema` at the first start.
-    pub async fn start(program: Program, schema: &[&'static str]) -> Result<Self> {
+    /// Connects to the database, and migrates it.
+    pub async fn start(program: Program) -> Result<Self> {
         let traces = trace::init(program.name)?;
 
         let mut kafka = ClientConfig::new();
@@ -92,7 +91,7 @@ impl Service {
         let db = PgPool::connect(&variable("DATABASE_URL")?)
             .await
             .context("cannot connect to PostgreSQL: check DATABASE_URL")?;
-        create_tables(&db, program.name, schema).await?;
+        migrations::run(&db, program.name).await?;
 
         Ok(Self { db, program, kafka, traces })
     }
@@ -133,36 +132,11 @@ impl Service {
             settings.set("group.instance.id", instance);
         }
 
-        while let Err(error) = consumer::run(&settings, &topic, &handle).await {
+        while let Err(error) =
+            consumer::run(&self.db, &settings, &topic, &handle).await
+        {
             warn!(topic, "consumer failed, will restart: {error:#}");
             sleep(PAUSE_BEFORE_REJOINING).await;
         }
     }
-}
-
-/// Changes only an empty database, because these programs have no migrations.
-async fn create_tables(
-    db: &PgPool,
-    program: &str,
-    schema: &[&'static str],
-) -> Result<()> {
-    // Copies that start together take turns.
-    let mut tx = db.begin().await?;
-    query("SELECT pg_advisory_xact_lock(0)").execute(&mut *tx).await?;
-
-    let sql = "SELECT to_regclass('owner') IS NOT NULL";
-    if query_scalar(sql).fetch_one(&mut *tx).await? {
-        // Our relay would move another program's events to the wrong topic.
-        let owner: String =
-            query_scalar("SELECT program FROM owner").fetch_one(&mut *tx).await?;
-        ensure!(owner == program, "the database is {owner}'s: check DATABASE_URL");
-        return Ok(());
-    }
-
-    let sql = "CREATE TABLE owner AS SELECT $1 AS program";
-    query(sql).bind(program).execute(&mut *tx).await?;
-    for script in [&[outbox::SCHEMA, inbox::SCHEMA], schema].concat() {
-        raw_sql(script).execute(&mut *tx).await?;
-    }
-    Ok(tx.commit().await?)
 }

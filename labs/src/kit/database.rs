@@ -3,6 +3,7 @@
 use std::{ops::Deref, time::Duration};
 
 use anyhow::{Context as _, Result};
+use mini::migrations::FILES;
 use sqlx::{
     AssertSqlSafe, ConnectOptions as _, PgPool,
     postgres::{PgConnectOptions, PgPoolOptions},
@@ -45,8 +46,9 @@ impl Server {
         let create = sqlx::raw_sql(AssertSqlSafe(format!("CREATE DATABASE {name}")));
         create.execute(&mut server.connect().await?).await?;
         let db = Db(PgPoolOptions::new().connect_lazy_with(server.database(&name)));
-        for sql in schema {
-            db.run(sql).await?;
+        for script in schema {
+            let migration = FILES.get_file(script).and_then(|file| file.contents_utf8());
+            db.run(migration.unwrap_or(script)).await?;
         }
         let found = tokio::time::timeout(FINISHES_WITHIN, side(&db)).await;
         found.context("not finished within a minute")?

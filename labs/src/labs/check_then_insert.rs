@@ -19,7 +19,7 @@ pub(super) const LAB: Lab = Lab {
     schema: &[
         "CREATE TABLE points (total bigint NOT NULL); INSERT INTO points VALUES (0);
          CREATE TABLE processed (event_id uuid PRIMARY KEY)",
-        inbox::SCHEMA,
+        "common/02_inbox.sql",
     ],
     headings: NAIVE_AND_PROTECTED,
     cases: &[Case {

@@ -1,7 +1,7 @@
 //! The same three steps, by events alone and by an orchestrator. Both work.
 
 use anyhow::Result;
-use mini::{order::saga, outbox, step::Outcome};
+use mini::step::Outcome;
 use uuid::Uuid;
 
 use crate::{
@@ -19,7 +19,12 @@ pub(super) const LAB: Lab = Lab {
     story: "In a choreography, each service reacts to the event of the one before it, and no service has the whole \
             plan. With an orchestrator, one service has the plan, and sends commands. The difference shows when an \
             order does not finish.",
-    schema: &[shop::SCHEMA, broker::SCHEMA, outbox::SCHEMA, saga::SCHEMA],
+    schema: &[
+        shop::SCHEMA,
+        broker::SCHEMA,
+        "common/01_outbox.sql",
+        "order/07_sagas.sql",
+    ],
     headings: ["choreography", "orchestration"],
     cases: &[
         Case {

@@ -18,7 +18,7 @@ pub(super) const LAB: Lab = Lab {
             the same key with another order.",
     schema: &[
         "CREATE TABLE orders (id bigserial PRIMARY KEY, product text NOT NULL, key text UNIQUE)",
-        idempotency::SCHEMA,
+        "order/05_requests.sql",
     ],
     headings: NAIVE_AND_PROTECTED,
     cases: &[

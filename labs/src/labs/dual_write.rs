@@ -1,7 +1,6 @@
 //! Two writes to two systems cannot be made atomic by choosing their order.
 
 use anyhow::Result;
-use mini::outbox;
 use sqlx::PgConnection;
 use uuid::Uuid;
 
@@ -22,7 +21,7 @@ pub(super) const LAB: Lab = Lab {
     schema: &[
         "CREATE TABLE orders (id text PRIMARY KEY)",
         broker::SCHEMA,
-        outbox::SCHEMA,
+        "common/01_outbox.sql",
     ],
     headings: NAIVE_AND_PROTECTED,
     cases: &[

@@ -1,7 +1,6 @@
 //! The same order, stored as a row with an outbox, and as nothing but its events. Both work.
 
 use anyhow::{Context as _, Result};
-use mini::outbox;
 
 use crate::{
     kit::{Db, Pause, broker::enqueue, race},
@@ -17,7 +16,7 @@ pub(super) const LAB: Lab = Lab {
     schema: &[
         "CREATE TABLE orders (state text NOT NULL, version bigint NOT NULL); INSERT INTO orders VALUES ('new', 0);
          CREATE TABLE events (order_id text, version bigint, name text NOT NULL, PRIMARY KEY (order_id, version))",
-        outbox::SCHEMA,
+        "common/01_outbox.sql",
     ],
     headings: ["row and outbox", "event sourcing"],
     cases: &[Case {

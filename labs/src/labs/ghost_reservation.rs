@@ -15,7 +15,7 @@ pub(super) const LAB: Lab = Lab {
     story: "A checkout reserves a teapot while the customer pays, and then commits or releases it. If the \
             checkout dies in between, it does neither. The shop is sold out, and has sold nothing.",
     schema: &[
-        stock::SCHEMA,
+        "inventory/13_stock.sql",
         "INSERT INTO stock VALUES ('teapot', 3)",
         other_product::INSERT,
     ],

@@ -1,7 +1,6 @@
 //! Row numbers are taken in one order, and committed in another.
 
 use anyhow::Result;
-use mini::outbox;
 use uuid::Uuid;
 
 use crate::{
@@ -18,7 +17,7 @@ pub(super) const LAB: Lab = Lab {
     story: "A relay remembers the last row number that it published, and reads the rows after it. But a \
             transaction takes its number when it inserts, and becomes visible when it commits. So number 2 \
             can appear before number 1.",
-    schema: &[broker::SCHEMA, outbox::SCHEMA],
+    schema: &[broker::SCHEMA, "common/01_outbox.sql"],
     headings: NAIVE_AND_PROTECTED,
     cases: &[Case {
         what: "Event 1 commits after event 2. The relay reads between the two commits, and again after them.",

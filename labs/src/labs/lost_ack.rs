@@ -1,7 +1,7 @@
 //! An outbox publishes at least once. The consumer must make it once.
 
 use anyhow::Result;
-use mini::{inbox, outbox};
+use mini::inbox;
 use sqlx::PgTransaction;
 use uuid::Uuid;
 
@@ -21,8 +21,8 @@ pub(super) const LAB: Lab = Lab {
     schema: &[
         "CREATE TABLE points (total bigint NOT NULL); INSERT INTO points VALUES (0)",
         broker::SCHEMA,
-        outbox::SCHEMA,
-        inbox::SCHEMA,
+        "common/01_outbox.sql",
+        "common/02_inbox.sql",
     ],
     headings: NAIVE_AND_PROTECTED,
     cases: &[Case {

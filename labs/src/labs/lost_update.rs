@@ -15,7 +15,7 @@ pub(super) const LAB: Lab = Lab {
     story: "A saga's steps commit one by one, so other orders run between a step and its undo. An undo that \
             restores the value from before the step also undoes whatever they did.",
     schema: &[
-        stock::SCHEMA,
+        "inventory/13_stock.sql",
         "INSERT INTO stock VALUES ('mug', 10)",
         other_product::INSERT,
     ],

@@ -16,7 +16,7 @@ pub(super) const LAB: Lab = Lab {
             who reads before the others write sees enough. A transaction around the three does not change \
             that: at READ COMMITTED, a SELECT locks nothing.",
     schema: &[
-        stock::SCHEMA,
+        "inventory/13_stock.sql",
         "INSERT INTO stock VALUES ('mug', 100)",
         other_product::INSERT,
     ],

@@ -1,7 +1,6 @@
 //! An outbox has its events in order. Publishing them in order takes more than ORDER BY.
 
 use anyhow::Result;
-use mini::outbox;
 use uuid::Uuid;
 
 use crate::{
@@ -18,7 +17,7 @@ pub(super) const LAB: Lab = Lab {
     story: "An order is placed, and then cancelled. A consumer that reads the two events in the other order \
             ships it. The usual relay takes the oldest free row with FOR UPDATE SKIP LOCKED, and continues \
             with the next one after an error. Both let a later event overtake.",
-    schema: &[broker::SCHEMA, outbox::SCHEMA],
+    schema: &[broker::SCHEMA, "common/01_outbox.sql"],
     headings: NAIVE_AND_PROTECTED,
     cases: &[
         Case {

@@ -1,7 +1,6 @@
 //! The next step of a function is stored in the process, and dies with it.
 
 use anyhow::Result;
-use mini::order::saga;
 use uuid::Uuid;
 
 use crate::{
@@ -18,7 +17,7 @@ pub(super) const LAB: Lab = Lab {
     story: "An order takes three calls: reserve, charge, ship. One function makes them, and undoes them after an \
             error. But a crash is no error that it can handle. After the restart, nothing says that an order \
             was in progress.",
-    schema: &[shop::SCHEMA, saga::SCHEMA],
+    schema: &[shop::SCHEMA, "order/07_sagas.sql"],
     headings: NAIVE_AND_PROTECTED,
     cases: &[Case {
         what: "The process crashes after the charge, and restarts.",

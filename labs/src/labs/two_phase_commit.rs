@@ -1,7 +1,6 @@
 //! A prepared transaction may neither commit nor roll back without its coordinator.
 
 use anyhow::Result;
-use mini::order::saga;
 
 use crate::{
     kit::{
@@ -17,7 +16,7 @@ pub(super) const LAB: Lab = Lab {
     story: "Two-phase commit makes the writes of several databases atomic. First each one prepares, and then the \
             coordinator tells all to commit. In between, each keeps its locks, even over a restart. So while \
             the coordinator is down, nobody else can buy that product.",
-    schema: &[shop::SCHEMA, saga::SCHEMA],
+    schema: &[shop::SCHEMA, "order/07_sagas.sql"],
     headings: NAIVE_AND_PROTECTED,
     cases: &[Case {
         what: "The coordinator crashes after stock and payment have done their part. Another customer wants the product.",

@@ -20,7 +20,7 @@ pub(super) const LAB: Lab = Lab {
             the charge took effect. The refund finds nothing to refund. Then the charge arrives: it was only slow.",
     schema: &[
         "CREATE TABLE payments (saga_id uuid PRIMARY KEY, euros int NOT NULL)",
-        guard::SCHEMA,
+        "common/03_guards.sql",
     ],
     headings: NAIVE_AND_PROTECTED,
     cases: &[Case {

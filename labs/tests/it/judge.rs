@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 use tercet_testbed::kafka;
 
-use crate::shop::{CENTS, Order};
+use crate::shop::Order;
 use crate::world::{STOCK, World};
 
 /// The processor's records of one order.
@@ -82,10 +82,11 @@ impl World {
         let (books, mut charges) = (self.books().await, 0);
         for (order, end) in orders {
             let payment = Payment::of(order, &books);
+            let total = order.cents();
             let is_right = match *end {
-                "Confirmed" => payment.cents() == (CENTS, 0) && payment.refunds.is_empty(),
-                "Cancelled" => matches!(payment.cents(), (0, 0) | (CENTS, CENTS)),
-                _ => payment.cents() == (CENTS, 0),
+                "Confirmed" => payment.cents() == (total, 0) && payment.refunds.is_empty(),
+                "Cancelled" => [(0, 0), (total, total)].contains(&payment.cents()),
+                _ => payment.cents() == (total, 0),
             };
             assert!(is_right, "{order:?} is {end}: {payment:?}");
             charges += payment.charges.len();

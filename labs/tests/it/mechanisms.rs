@@ -57,12 +57,12 @@ async fn late_ack_does_not_delay_the_next_step() {
 }
 
 #[tokio::test]
-async fn unreadable_records_are_skipped_and_named() {
+async fn unreadable_records_are_stored_and_skipped() {
     let w = World::new().await;
     let confirmed = |customer: Value| {
         let event = json!({
             "id": Uuid::now_v7(), "aggregate": "1", "version": 2, "name": "OrderConfirmed",
-            "payload": { "customer": customer },
+            "payload": { "customer": customer, "product": "mug", "quantity": 1, "cents": 2500 },
         });
         Some(event.to_string())
     };
@@ -82,11 +82,45 @@ async fn unreadable_records_are_skipped_and_named() {
 
     w.consume().await;
     assert_eq!(w.points().await, 10);
-    let log = std::fs::read_to_string(&w.log).unwrap();
-    for offset in 0..unreadable.len() {
-        let place = format!("partition=0 offset={offset}");
-        assert!(log.contains(&place), "no {place} in {log}");
+    for (offset, payload) in unreadable.iter().enumerate() {
+        let place = format!("{}, partition 0, offset {offset}", w.topic);
+        let stored = format!(
+            "jsonb_agg(convert_from(payload, 'UTF8')) FROM dead_letters WHERE place = '{place}'"
+        );
+        assert_eq!(w.select(&stored).await, json!([payload]));
     }
+}
+
+#[tokio::test]
+async fn unreadable_record_that_cannot_be_stored_is_not_skipped() {
+    let w = World::new().await;
+    w.create_topic().await;
+    produce(&w.topic, 0, Some("hello")).await;
+    w.sql("ALTER TABLE dead_letters RENAME TO away").await;
+    let consumer = w.begin(&request("consume")).await;
+    assert!(consumer.try_until("consumer.committed").await.is_err());
+    assert_eq!(w.lag().await, 1);
+
+    w.sql("ALTER TABLE away RENAME TO dead_letters").await;
+    w.consume().await;
+    assert_eq!(w.count("dead_letters").await, 1);
+}
+
+#[tokio::test]
+async fn order_costs_the_price_of_its_first_request() {
+    let w = World::new().await;
+    let stated = Order::of(2, "mug");
+    let first = w.place(stated.clone(), "Confirmed").await;
+    w.sql("UPDATE prices SET cents = 3000").await;
+    assert_eq!(w.call(&stated.place()).await, first.id);
+    assert_eq!(w.call(&Order::of(2, "mug").place()).await, ERROR);
+
+    let mut unstated = Order::of(2, "mug");
+    unstated.details["cents"] = 0.into();
+    unstated.id = w.call(&unstated.place()).await.as_str().unwrap().to_owned();
+    unstated.details["cents"] = 6000.into();
+    w.expected.borrow_mut().push((unstated, "Confirmed"));
+    w.judge().await;
 }
 
 #[tokio::test]

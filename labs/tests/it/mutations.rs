@@ -15,7 +15,7 @@ pub(crate) const BY_TEST: &[(&str, &[Mutation])] = &[
     ("listings::requests::key_order_event_and_saga_commit_together", &[
         ("event-with-change", "outbox::append(tx, &id.to_string(), 1,", COMMIT_FIRST),
         ("key-with-work", "let response = to_value(", COMMIT_FIRST),
-        ("start-with-order", "saga::start(tx, id, &request).await?;", "let mut own = db.begin().await?; saga::start(&mut own, id, &request).await?; own.commit().await?;"),
+        ("start-with-order", "saga::start(tx, id, &json!(order)).await?;", "let mut own = db.begin().await?; saga::start(&mut own, id, &json!(order)).await?; own.commit().await?;"),
     ]),
     ("listings::requests::key_gives_each_customer_one_order", &[
         ("claim-first", "if is_first", "if true"),
@@ -139,16 +139,24 @@ pub(crate) const BY_TEST: &[(&str, &[Mutation])] = &[
     ("mechanisms::late_ack_does_not_delay_the_next_step", &[
         ("wait-for-reply", "(id, state) = ($1, $2)", "id = $1 AND $2 <> ''"),
     ]),
-    ("mechanisms::unreadable_records_are_skipped_and_named", &[
+    ("mechanisms::unreadable_records_are_stored_and_skipped", &[
         ("skip-unreadable", "error.is::<serde_json::Error>()", "false"),
         ("skip-unreadable", r#"code.starts_with("22")"#, "false"),
         ("skip-unreadable", r#"code == "54000""#, "false"),
+    ]),
+    ("mechanisms::unreadable_record_that_cannot_be_stored_is_not_skipped", &[
+        ("store-first", "&record, &error).await?;", "&record, &error).await.ok();"),
+    ]),
+    ("mechanisms::order_costs_the_price_of_its_first_request", &[
+        ("own-price", "Order { cents, ..order.clone() }", "order.clone()"),
+        ("own-price", "[0, total].contains(expected)", "true"),
+        ("price-once", "let request = json!(order);", "@ prices::total(&mut db.begin().await?, order).await?;"),
     ]),
     ("mechanisms::relay_has_no_transaction_while_it_sends", &[
         ("send-without-lock", r#"crash_point("relay.taken");"#, "let _open = db.begin().await?; @"),
     ]),
     ("mechanisms::event_names_its_order_and_not_the_card", &[
-        ("no-card", r#""cents": order.cents,"#, r#"@ "card": order.card,"#),
+        ("no-card", "customer: order.customer.clone()", r#"customer: format!("{} {}", order.customer, order.card)"#),
     ]),
     ("mechanisms::refusal_leaves_nothing_that_it_has_written", &[
         ("refusal-rolls-back", "ROLLBACK TO step", "RELEASE step"),
@@ -159,7 +167,7 @@ pub(crate) const BY_TEST: &[(&str, &[Mutation])] = &[
         ("decline-invalid", "AND intent IS NULL", ""),
     ]),
     ("mechanisms::saga_that_lacks_a_newer_field_finishes", &[
-        ("default-fields", "#[serde(default)]", ""),
+        ("default-fields", "#[serde(default)]\n", ""),
     ]),
     ("mechanisms::step_after_the_pivot_backs_off_and_becomes_stuck", &[
         ("back-off", "2_u64.saturating_pow", "1_u64.saturating_pow"),

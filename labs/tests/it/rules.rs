@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::{env, process::Command};
 
@@ -152,6 +153,8 @@ fn write_package(package: &Path) {
     ] {
         fs::copy(root().join(from), package.join(to)).unwrap();
     }
+    let _ = fs::remove_file(package.join("migrations"));
+    symlink(root().join("mini/migrations"), package.join("migrations")).unwrap();
 }
 
 fn build(package: &Path, change: impl Fn(String) -> String) {

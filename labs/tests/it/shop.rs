@@ -10,7 +10,9 @@ pub(crate) const VISA: &str = "pm_card_visa";
 pub(crate) const DECLINED: &str = "pm_card_chargeDeclined";
 /// Every confirm fails, and the intent stays open.
 pub(crate) const UNDECIDED: &str = "pm_sim_500_stored";
-pub(crate) const CENTS: i64 = 5000;
+const PRICE: i64 = 2500;
+/// The total of [`Order::paid_by`].
+pub(crate) const CENTS: i64 = 2 * PRICE;
 
 #[derive(Debug, Clone)]
 pub(crate) struct Order {
@@ -22,7 +24,7 @@ pub(crate) struct Order {
 impl Order {
     pub(crate) fn of(quantity: i64, product: &str) -> Self {
         let details = json!({
-            "customer": "ada", "product": product, "quantity": quantity, "card": VISA, "cents": CENTS,
+            "customer": "ada", "product": product, "quantity": quantity, "card": VISA, "cents": PRICE * quantity,
         });
         let id = Uuid::now_v7().to_string();
         Self { id, details }
@@ -36,6 +38,10 @@ impl Order {
         let mut order = self.clone();
         order.details[field] = value.into();
         order
+    }
+
+    pub(crate) fn cents(&self) -> i64 {
+        self.details["cents"].as_i64().unwrap()
     }
 
     pub(crate) fn place(&self) -> Value {

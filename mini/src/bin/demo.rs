@@ -60,7 +60,7 @@ async fn run(brokers: &str, children: &mut Vec<Child>) -> Result<()> {
         r#"
 Place your own, or press Enter to stop:
   grpcurl -plaintext -d '{{"key": "1", "customer": "bob", "product": "teapot",
-    "quantity": 1, "card": "pm_card_visa", "cents": 2500, "wait_seconds": 30}}' \
+    "quantity": 1, "card": "pm_card_visa", "wait_seconds": 30}}' \
     {} shop.Orders/PlaceOrder"#,
         ORDER.address()?
     );
@@ -123,7 +123,7 @@ async fn place_order(product: &str, card: &str) -> Result<()> {
         product: product.to_owned(),
         quantity: 2,
         card: card.to_owned(),
-        cents: 5000,
+        cents: 0,
         wait_seconds: 0,
     };
     let id = orders.place_order(order).await?.into_inner().id;

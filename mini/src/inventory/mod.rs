@@ -13,20 +13,11 @@ use crate::grpc::{Answer, parse_id};
 use crate::proto::inventory_server::{Inventory, InventoryServer};
 use crate::proto::{Ack, OrderId, ReserveRequest};
 use crate::service::{INVENTORY, ORDER, Service};
-use crate::{guard, participant, polling::repeat, step::Step};
-
-const SCHEMA: &[&str] = &[
-    guard::SCHEMA,
-    stock::SCHEMA,
-    demand::SCHEMA,
-    "INSERT INTO stock (product, available) VALUES ('mug', 1000), ('teapot', 500)",
-    // So short that a slow card lets the reservation expire, and is refunded.
-    "INSERT INTO stock (product, available, ttl) VALUES ('ticket', 100, '2 s')",
-];
+use crate::{participant, polling::repeat, step::Step};
 
 /// Runs the program until its shutdown.
 pub async fn run() -> Result<()> {
-    let service = Service::start(INVENTORY, SCHEMA).await?;
+    let service = Service::start(INVENTORY).await?;
     let db = &service.db;
 
     let sweeper = repeat(1, || stock::sweep(db));

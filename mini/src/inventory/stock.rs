@@ -8,21 +8,6 @@ use uuid::Uuid;
 use crate::step::{Outcome, Reason};
 use crate::{crash::crash_point, polling::Pass};
 
-pub const SCHEMA: &str = "
-CREATE TABLE stock (
-    product   text PRIMARY KEY,
-    available bigint NOT NULL,
-    ttl       interval NOT NULL DEFAULT '15 min' -- of a PENDING reservation
-);
-CREATE TABLE reservations (
-    id         uuid PRIMARY KEY,
-    product    text NOT NULL,
-    quantity   bigint NOT NULL CHECK (quantity > 0),
-    state      text NOT NULL DEFAULT 'PENDING',
-    expires_at timestamptz NOT NULL
-);
-CREATE INDEX ON reservations (expires_at) WHERE state = 'PENDING'";
-
 /// Takes the quantity from the stock if enough is left, and holds it for the TTL.
 pub async fn reserve(
     tx: &mut PgTransaction<'_>,

@@ -36,7 +36,10 @@ impl Orders for Api {
             .and(order.check())
             .map_err(|error| Status::invalid_argument(error.to_string()))?;
 
-        match place(&self.db, &request.key, &order).await.map_err(unavailable)? {
+        let placed = place(&self.db, &request.key, &order).await;
+        match placed
+            .map_err(|error| error.downcast().unwrap_or_else(unavailable))?
+        {
             Keyed::Response(id) => self.wait(id, request.wait_seconds).await,
             Keyed::KeyReused => {
                 Err(Status::invalid_argument("the key belongs to another order"))

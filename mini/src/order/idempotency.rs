@@ -7,15 +7,6 @@ use sqlx::{PgPool, PgTransaction, query, query_scalar};
 
 use crate::crash::crash_point;
 
-pub const SCHEMA: &str = "
-CREATE TABLE requests (
-    scope    text,
-    key      text,
-    request  jsonb NOT NULL,
-    response jsonb,
-    PRIMARY KEY (scope, key)
-)";
-
 #[derive(Debug)]
 pub enum Keyed<T> {
     /// The same for a request and all its repeats.

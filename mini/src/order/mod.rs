@@ -5,6 +5,7 @@ mod commands;
 pub mod idempotency;
 pub mod orders;
 pub mod plan;
+mod prices;
 pub mod saga;
 
 use anyhow::Result;
@@ -21,14 +22,12 @@ use crate::{
     crash::crash_point, inbox, outbox::Event, polling::repeat, step::Reply,
 };
 
-pub const SCHEMA: &[&str] = &[idempotency::SCHEMA, orders::SCHEMA, saga::SCHEMA];
-
 /// How many commands can be on their way.
 const SENDERS: usize = 4;
 
 /// Runs the program until its shutdown.
 pub async fn run() -> Result<()> {
-    let service = Service::start(ORDER, SCHEMA).await?;
+    let service = Service::start(ORDER).await?;
     let db = &service.db;
     let participants = Participants::new()?;
 
@@ -49,9 +48,11 @@ pub async fn place(db: &PgPool, key: &str, order: &Order) -> Result<Keyed<Uuid>>
     let request = json!(order);
 
     idempotency::once(db, &scope, key, &request, async |tx| {
-        let id = Uuid::now_v7();
-        orders::insert(tx, id, order).await?;
-        saga::start(tx, id, &request).await?;
+        // Only the first request is priced, so a new price changes no repeat.
+        let cents = prices::total(tx, order).await?;
+        let (id, order) = (Uuid::now_v7(), Order { cents, ..order.clone() });
+        orders::insert(tx, id, &order).await?;
+        saga::start(tx, id, &json!(order)).await?;
         Ok(id)
     })
     .await
@@ -61,7 +62,7 @@ async fn handle_reply(db: &PgPool, event: Event) -> Result<()> {
     if event.name != Reply::EVENT {
         return Ok(());
     }
-    // The consumer skips a reply to a newer program's step. Its saga asks again.
+    // A reply to a newer program's step is a dead letter. Its saga asks again.
     let reply = serde_json::from_value(event.payload)?;
     inbox::once(db, "saga", event.id, async |tx| advance(tx, reply).await).await
 }

@@ -7,27 +7,21 @@ use sqlx::{PgTransaction, query, query_as};
 use uuid::Uuid;
 
 use super::plan::End;
+use crate::events::{OrderDetails, OrderEvent};
 use crate::outbox;
-
-pub const SCHEMA: &str = "
-CREATE TABLE orders (
-    id      uuid PRIMARY KEY,
-    details jsonb NOT NULL,
-    status  text NOT NULL DEFAULT 'Placed',
-    version bigint NOT NULL DEFAULT 1
-)";
 
 const TEXT_BYTES_MAX: usize = 255;
 
 /// Running sagas have stored this, so a field that is added later needs a default.
 /// What a new order must have belongs in `check`.
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Order {
     pub customer: String,
     pub product: String,
     pub quantity: i64,
     pub card: String,
+    /// The total. In a request, it is the one that the caller expects, or 0.
     pub cents: i64,
 }
 
@@ -38,7 +32,7 @@ impl Order {
         check_text("product", &self.product)?;
         check_text("card", &self.card)?;
         ensure!(self.quantity > 0, "quantity must be positive");
-        ensure!(self.cents > 0, "cents must be positive");
+        ensure!(self.cents >= 0, "cents must not be negative");
         Ok(())
     }
 }
@@ -58,23 +52,24 @@ pub async fn insert(
     order: &Order,
 ) -> Result<()> {
     // Every reader of the topic gets these details, so the card is not among them.
-    let details = json!({
-        "customer": order.customer,
-        "product": order.product,
-        "quantity": order.quantity,
-        "cents": order.cents,
+    let details = json!(OrderDetails {
+        customer: order.customer.clone(),
+        product: order.product.clone(),
+        quantity: order.quantity,
+        cents: order.cents,
     });
 
     let sql = "INSERT INTO orders (id, details) VALUES ($1, $2)";
     query(sql).bind(id).bind(&details).execute(&mut **tx).await?;
-    outbox::append(tx, &id.to_string(), 1, "OrderPlaced", &details).await
+    let event = OrderEvent::Placed.name();
+    outbox::append(tx, &id.to_string(), 1, event, &details).await
 }
 
 /// Confirms or cancels an order, with the event that says so.
 pub async fn finish(tx: &mut PgTransaction<'_>, id: Uuid, end: End) -> Result<()> {
     let (status, event) = match end {
-        End::Confirmed => ("Confirmed", "OrderConfirmed"),
-        End::Cancelled => ("Cancelled", "OrderCancelled"),
+        End::Confirmed => ("Confirmed", OrderEvent::Confirmed.name()),
+        End::Cancelled => ("Cancelled", OrderEvent::Cancelled.name()),
     };
 
     // The row's lock makes writers take turns, so versions commit in order.

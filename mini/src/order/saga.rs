@@ -14,21 +14,6 @@ use crate::polling::{Pass, backoff};
 use crate::step::{Outcome, Reason, Reply, Step};
 use crate::{crash::crash_point, trace};
 
-pub const SCHEMA: &str = "
-CREATE TABLE sagas (
-    id          uuid PRIMARY KEY,
-    data        jsonb NOT NULL,
-    traceparent text NOT NULL,
-    state       text NOT NULL,
-    reason      text, -- why it has turned back
-    attempts    integer NOT NULL DEFAULT 0,
-    stuck       boolean NOT NULL DEFAULT false,
-    since       timestamptz, -- when the state began; null before admission
-    due_at      timestamptz  -- the timer; null before admission, and at the end
-);
-CREATE INDEX ON sagas (id) WHERE since IS NULL;
-CREATE INDEX ON sagas (due_at) WHERE due_at IS NOT NULL";
-
 /// How long a step may stay without an outcome.
 const BUDGET: Duration = Duration::from_mins(5);
 

@@ -8,14 +8,6 @@ use uuid::Uuid;
 
 use super::processor::{Call, Intent, IntentStatus, Processor, is_invalid_request};
 
-pub const SCHEMA: &str = "
-CREATE TABLE payments (
-    id     uuid PRIMARY KEY,
-    intent text,
-    round  integer NOT NULL DEFAULT 0, -- how many keys had a stored error
-    undone boolean NOT NULL DEFAULT false
-)";
-
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Charge {
     Paid,

@@ -6,12 +6,6 @@ use uuid::Uuid;
 
 use crate::step::Outcome;
 
-pub const SCHEMA: &str = "
-CREATE TABLE invoices (
-    number  bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
-    payment uuid NOT NULL
-)";
-
 /// Issues the next invoice. The guard lets that happen once for each payment.
 pub async fn issue(tx: &mut PgTransaction<'_>, payment: Uuid) -> Result<Outcome> {
     let sql = "INSERT INTO invoices (payment) VALUES ($1)";

@@ -15,18 +15,6 @@ use crate::polling::{Pass, backoff};
 use crate::step::{Outcome, Reason, Reply, Step};
 use crate::{crash::crash_point, trace};
 
-pub const SCHEMA: &str = "
-CREATE TABLE jobs (
-    saga        uuid,
-    step        text,
-    job         jsonb NOT NULL,
-    traceparent text NOT NULL,
-    attempts    integer NOT NULL DEFAULT 0,
-    due_at      timestamptz NOT NULL DEFAULT now(),
-    PRIMARY KEY (saga, step)
-);
-CREATE INDEX ON jobs (due_at)";
-
 /// The lease only saves calls. Two workers with one job still move the money once.
 const LEASE: Duration = Duration::from_secs(30);
 

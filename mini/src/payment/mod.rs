@@ -18,22 +18,14 @@ use crate::grpc::{Answer, parse_id, unavailable};
 use crate::proto::payment_server::{Payment, PaymentServer};
 use crate::proto::{Ack, ChargeRequest, OrderId};
 use crate::service::{ORDER, PAYMENT, Service, variable};
-use crate::{guard, participant, polling::repeat, step::Step};
-
-pub const SCHEMA: &[&str] = &[
-    guard::SCHEMA,
-    jobs::SCHEMA,
-    charge::SCHEMA,
-    invoices::SCHEMA,
-    points::SCHEMA,
-];
+use crate::{participant, polling::repeat, step::Step};
 
 /// How many calls to the card processor can be on their way.
 const WORKERS: usize = 10;
 
 /// Runs the program until its shutdown.
 pub async fn run() -> Result<()> {
-    let service = Service::start(PAYMENT, SCHEMA).await?;
+    let service = Service::start(PAYMENT).await?;
     let db = &service.db;
     let processor =
         Processor::new(variable("PROCESSOR_URL")?, variable("PROCESSOR_SECRET")?)?;

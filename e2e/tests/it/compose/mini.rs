@@ -21,7 +21,7 @@ const PROJECT: &str = "tercet-mini-test";
 /// A new image replaces the card processor's container too, which must still know the charge.
 const ORDER_DURING_A_DEPLOYMENT: &str = r#"```sh
 order() { grpcurl -plaintext -d '{"key": "deployed", "customer": "ada", "product": "mug", "quantity": 1,
-  "card": "pm_card_slow", "cents": 1, "wait_seconds": '$1'}' localhost:7101 shop.Orders/PlaceOrder; }
+  "card": "pm_card_slow", "wait_seconds": '$1'}' localhost:7101 shop.Orders/PlaceOrder; }
 order 2
 docker compose kill payment
 docker compose up -d --no-deps --force-recreate processor payment
@@ -62,7 +62,7 @@ fn add_fourth_program(copy: &Path) {
     }
 }
 
-/// A change is a file's name, and lines that begin with a blank, `-` or `+`.
+/// A change is a file's name, and lines that begin with a blank, `-` or `+`. With only `+`, the file is new.
 fn apply(copy: &Path, change: &str) {
     let (name, lines) = change.split_once('\n').unwrap();
     let without = |sign: char| -> String {
@@ -70,6 +70,10 @@ fn apply(copy: &Path, change: &str) {
         kept.flat_map(|line| ["\n", &line[1..]]).collect()
     };
     let (before, after) = (without('+'), without('-'));
+    if before.is_empty() {
+        fs::create_dir_all(copy.join(name).parent().unwrap()).unwrap();
+        return fs::write(copy.join(name), format!("{}\n", after.trim_start())).unwrap();
+    }
     let text = fs::read_to_string(copy.join(name)).unwrap();
     assert_eq!(text.matches(&before).count(), 1, "{name}:{before}");
     fs::write(copy.join(name), text.replace(&before, &after)).unwrap();
@@ -104,6 +108,7 @@ fn readme_commands_print_the_shown_output() {
     follow(copy, "Cause each ending\n", &money_moves(2, 1));
     follow(copy, "Kill payment during an order\n", &money_moves(3, 1));
     killed_order_has_one_trace();
+    follow(copy, "Unreadable records\n", "");
     follow(copy, "Test it\n", "");
 
     add_fourth_program(copy);

@@ -1,5 +1,6 @@
 //! The three programs together, over gRPC and Kafka.
 
+mod released;
 mod system;
 
 use std::{collections::BTreeSet, process::Stdio};
@@ -136,6 +137,8 @@ async fn text_on_the_topics_holds_up_no_order() {
 async fn cancelled_order_names_its_reason() {
     let trio = Trio::start(&[]).await;
     trio.sql("inventory", EXPIRE_TEAPOTS).await;
+    trio.sql("order", "INSERT INTO prices VALUES ('without-stock', 1)")
+        .await;
     let too_many = PlaceOrderRequest {
         quantity: 1001,
         ..order_of("mug", VISA)
@@ -143,7 +146,7 @@ async fn cancelled_order_names_its_reason() {
     let mut placed = Vec::new();
     for (order, reason) in [
         (order_of("mug", VISA), ""),
-        (order_of("mgu", VISA), "UNKNOWN_PRODUCT"),
+        (order_of("without-stock", VISA), "UNKNOWN_PRODUCT"),
         (too_many, "SOLD_OUT"),
         (order_of("mug", DECLINED), "CARD_DECLINED"),
         (order_of("teapot", VISA), "RESERVATION_EXPIRED"),
@@ -172,6 +175,39 @@ async fn cancelled_order_names_its_reason() {
 }
 
 #[tokio::test]
+async fn rejected_order_names_its_cause_and_leaves_its_key_free() {
+    let trio = Trio::start(&[]).await;
+    let order = order_of("teapot", VISA);
+    for (product, quantity, cents, code, cause) in [
+        ("teapot", 400, 1, Code::FailedPrecondition, "1600000 cents"),
+        ("teapot", 1, 4001, Code::FailedPrecondition, "4000 cents"),
+        ("tepot", 1, 0, Code::NotFound, "UNKNOWN_PRODUCT: tepot"),
+        ("teapot", i64::MAX, 0, Code::InvalidArgument, "quantity"),
+    ] {
+        let mut request = order.clone();
+        (request.product, request.quantity, request.cents) = (product.to_owned(), quantity, cents);
+        let status = trio.client().place_order(request).await.unwrap_err();
+        assert!(
+            status.code() == code && status.message().contains(cause),
+            "{status}"
+        );
+    }
+    trio.place(order).await;
+    assert_eq!(trio.judge().await, [1, 0, 0]);
+    assert_eq!(trio.books().await["charges"][0]["amount"], 4000);
+}
+
+#[tokio::test]
+async fn program_starts_on_the_database_of_a_newer_one() {
+    let trio = Trio::start(&[]).await;
+    let newer = "INSERT INTO _sqlx_migrations VALUES (99, '99_newer.sql', now(), true, '', 0)";
+    trio.sql("order", newer).await;
+    trio.start_programs().await;
+    trio.place(order_of("mug", VISA)).await;
+    assert_eq!(trio.judge().await, [1, 0, 0]);
+}
+
+#[tokio::test]
 async fn order_at_an_unknown_step_is_stuck() {
     let trio = Trio::start(&[]).await;
     let id = trio.place(order_of("mug", VISA)).await;
@@ -191,6 +227,7 @@ async fn sigterm_lets_a_charge_finish() {
     trio.until_count("payment", "payments", 1).await;
     for program in ["payment", "order", "inventory"] {
         assert!(trio.terminate(program).await.success(), "{program}");
+        assert!(!trio.is_healthy(program).await, "{program}");
     }
     assert_eq!(trio.count("payment", "jobs").await, 0);
 
@@ -230,7 +267,7 @@ async fn stuck_order_with_unreadable_data_is_refunded_under_its_id() {
     let order = order_of("mug", VISA);
     let id = trio.place(order.clone()).await;
     // The first is invalid, and the second reuses the key.
-    for cents in [0, 1] {
+    for cents in [-1, 1] {
         let answer = trio
             .client()
             .place_order(PlaceOrderRequest {

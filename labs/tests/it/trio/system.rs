@@ -15,7 +15,7 @@ use tonic::transport::Channel;
 
 use crate::judge::Payment;
 use crate::process::{TIMEOUT, build_folder};
-use crate::shop::{CENTS, Order};
+use crate::shop::Order;
 use crate::world::start_simulator;
 
 pub(super) const PROGRAMS: [&str; 3] = ["inventory", "order", "payment"];
@@ -60,7 +60,7 @@ pub(super) fn order_of(product: &str, card: &str) -> PlaceOrderRequest {
         product: product.to_owned(),
         quantity: 1,
         card: card.to_owned(),
-        cents: CENTS,
+        cents: 0,
         wait_seconds: 0,
     }
 }
@@ -68,6 +68,12 @@ pub(super) fn order_of(product: &str, card: &str) -> PlaceOrderRequest {
 impl Trio {
     /// A charge of the card `pm_sim_slow` takes a second.
     pub(super) async fn start(more_variables: &[(&str, &str)]) -> Self {
+        let trio = Box::pin(Self::without_programs(more_variables)).await;
+        trio.start_programs().await;
+        trio
+    }
+
+    pub(super) async fn without_programs(more_variables: &[(&str, &str)]) -> Self {
         let (folder, prefix) = (TempDir::new().unwrap(), kafka::unique("trio"));
         let simulator = start_simulator(&folder, 1, 1000).await;
         let mut variables = BTreeMap::from(addresses());
@@ -90,20 +96,33 @@ impl Trio {
             );
         }
 
-        let trio = Self {
+        Self {
             children: RefCell::default(),
             databases,
             variables,
             simulator,
             folder,
             crashes: Cell::default(),
-        };
-        for program in PROGRAMS {
-            trio.restart(program, "").await;
-            trio.until_count(program, "pg_tables WHERE tablename = 'outbox'", 1)
-                .await;
         }
-        trio
+    }
+
+    /// Returns when each program passes its health check, as in Compose.
+    pub(super) async fn start_programs(&self) {
+        for program in PROGRAMS {
+            self.restart(program, "").await;
+            let is_healthy = async || self.is_healthy(program).await.then_some(());
+            self.until(program, is_healthy).await;
+        }
+    }
+
+    pub(super) async fn is_healthy(&self, program: &str) -> bool {
+        let address = &self.variables[&format!("{}_ADDR", program.to_uppercase())];
+        let mut health = Command::new(build_folder().join("health"));
+        let checked = health.env("LISTEN_ADDR", address).output().await;
+        checked
+            .expect("make listings builds the programs")
+            .status
+            .success()
     }
 
     pub(super) async fn stop(&self, program: &str) {
@@ -255,11 +274,12 @@ impl Trio {
         let books = self.books().await;
         let [mut confirmed, mut refused, mut refunded] = [0; 3];
         for (id, details, status) in orders {
-            let payment = Payment::of(&Order { id, details }, &books);
+            let order = Order { id, details };
+            let (payment, total) = (Payment::of(&order, &books), order.cents());
             match (status.as_str(), payment.cents()) {
-                ("Confirmed", (CENTS, 0)) => confirmed += 1,
+                ("Confirmed", cents) if cents == (total, 0) => confirmed += 1,
                 ("Cancelled", (0, 0)) => refused += 1,
-                ("Cancelled", (CENTS, CENTS)) => refunded += 1,
+                ("Cancelled", cents) if cents == (total, total) => refunded += 1,
                 _ => panic!("an order is {status}: {payment:?}"),
             }
         }

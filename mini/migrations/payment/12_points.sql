@@ -1,0 +1,4 @@
+CREATE TABLE IF NOT EXISTS points (
+    customer text PRIMARY KEY,
+    total    bigint NOT NULL
+);
