@@ -77,8 +77,10 @@ impl Driver {
         let db = &self.db;
         Ok(match field::<String>(request, "do")?.as_str() {
             "schema" => {
-                let files = FILES.dirs().flat_map(|folder| folder.files());
-                let mut scripts: Vec<_> = files.filter_map(|file| file.contents_utf8()).collect();
+                let mut scripts = Vec::new();
+                for folder in FILES.dirs() {
+                    scripts.extend(folder.files().filter_map(|file| file.contents_utf8()));
+                }
                 // The test fills the stock, and expects one price for all products.
                 scripts.push("DELETE FROM stock; UPDATE prices SET cents = 2500");
                 json!(scripts)
