@@ -113,6 +113,7 @@ fn readme_commands_print_the_shown_output() {
 
     add_fourth_program(copy);
     follow(copy, FOURTH_PROGRAM, ORDER_DURING_A_DEPLOYMENT);
+    follow(copy, "Test it\n", "");
 }
 
 /// A command that counts the card processor's records, with its output.
