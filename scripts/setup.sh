@@ -169,8 +169,8 @@ stripe_tools() {
   go build -C "$scripts/../tools/gateway-sim/tests/stripe" -o "$cache/bin/stripe-client" .
 }
 
-# Unpacked and not installed: an installation would start their servers.
-# from_debian "PACKAGE …" COMMAND…: runs the command in a folder with the files of these packages, without installing them.
+# from_debian "PACKAGE …" COMMAND…: runs the command in a folder with the files of these packages. They are unpacked and
+# not installed, because an installation would start their servers.
 from_debian() (
   folder=$(mktemp -d "$cache/debian.XXXXXX")
   trap 'rm -rf "$folder"' EXIT
