@@ -338,7 +338,7 @@ async fn saga_has_caught_up_once_a_participant_with_all_its_rows_still_waits() {
     let (market, own, id) = (Market::new().await, Market::new().await, Uuid::now_v7());
     let services = start(&market, &own).await;
     services[0].start::<Application>(id, ()).await.unwrap();
-    let asleep = until(&services[0], id, "it waits", |saga| {
+    until(&services[0], id, "it waits", |saga| {
         saga.waiting_reason.as_deref() == Some("APPROVAL")
     })
     .await;
@@ -354,9 +354,10 @@ async fn saga_has_caught_up_once_a_participant_with_all_its_rows_still_waits() {
         (&restored[1], &restored[2], vec![id]),
     ] {
         let services = start(market, own).await;
-        // The mark, the timer and the answer.
-        until(&services[0], id, "it has asked", |saga| {
-            saga.version >= asleep.version + 3
+        // The start has marked the saga, and that has removed its ack.
+        eventually("it has an answer", TIMEOUT, async || {
+            let answered = sqlx::query("SELECT FROM sagas WHERE wait IN ('ACKED', 'ASLEEP')");
+            answered.fetch_optional(services[0].db()).await.unwrap()
         })
         .await;
         assert_eq!(behind(&services[0]).await, expected);
