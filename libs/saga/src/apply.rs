@@ -96,7 +96,7 @@ impl<S: Saga> Outstanding<'_, S> {
 
     fn queued(&mut self, notice: &str) {
         // The notice is older than the deadline. A sleep would replace the timer that asks for the call's refusal.
-        if self.next.is_queued() && self.next.has_yet_to_ask_after_deadline() {
+        if self.next.has_yet_to_ask_after_deadline() {
             return;
         }
         // The notice may be older than one that began a sleep.

@@ -101,6 +101,15 @@ fn queue_notice_that_arrives_after_the_deadline_begins_no_sleep() {
 }
 
 #[test]
+fn first_queue_notice_that_arrives_after_the_deadline_begins_no_sleep() {
+    let stored = Answer(Verdict::Info(Notice::Waiting(CALL_STORED.to_owned())));
+    let mut saga = Dialogue::start::<Ride>(());
+    saga.asks("offer").answer(DONE).asks("charge");
+    saga.acks().wait_without_engine(DEADLINE).answer(stored);
+    saga.wait(Duration::ZERO).asks_again();
+}
+
+#[test]
 fn restored_saga_catches_up_after_its_deadline() {
     let (saga, definition) = (
         Dialogue::start::<Ride>(()),

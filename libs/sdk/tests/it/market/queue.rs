@@ -98,6 +98,37 @@ async fn pivot_that_is_queued_at_the_deadline_is_never_called() {
 }
 
 #[tokio::test]
+async fn pivot_that_is_refused_at_the_deadline_needs_no_operator() {
+    let (bank, market) = (Bank::new(), Market::new().await);
+    let start = || bank.replica::<Payout<3600>>(&market, Outside::new().rate(1, DAY));
+    let first = start().await;
+    until_status(
+        &first,
+        pay::<Payout<3600>>(&first, "ann").await,
+        "COMPLETED",
+    )
+    .await;
+    let id = pay::<Payout<3600>>(&first, "bob").await;
+    asleep(&first, id).await;
+    // So no older answer is on its way, which would flag the saga until the refusal arrives.
+    stop([first]).await;
+
+    let at_the_deadline = sqlx::query(
+        "UPDATE sagas SET started_at = now() - interval '1 hour', next_action_at = now() WHERE subject_id = $1",
+    );
+    at_the_deadline
+        .bind(id)
+        .execute(market.0.pool())
+        .await
+        .unwrap();
+    let next = start().await;
+    until_status(&next, id, "COMPENSATED").await;
+    let flags = run(&next, "SELECT FROM saga_log WHERE entry = 'STUCK'").await;
+    stop([next]).await;
+    assert_eq!((flags, bank.count("bob")), (0, 0));
+}
+
+#[tokio::test]
 async fn seller_that_is_always_put_off_holds_back_no_other_and_gets_an_operator() {
     let (bank, market) = (Bank::new(), Market::new().await);
     let sagas = bank.replica::<Payout>(&market, one_at_a_time()).await;
