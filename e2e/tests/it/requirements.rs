@@ -181,6 +181,38 @@ fn make_takes_options_with_common_names_only_from_its_command_line() {
 }
 
 #[test]
+fn make_gives_testcontainers_the_socket_of_the_docker_context() {
+    let machine = Machine::with("docker", "echo unix:///colima.sock");
+    machine.program("cargo", r#"echo "$1 at $DOCKER_HOST""#);
+    let mut make = Command::new("make");
+    make.current_dir(root()).env_clear();
+    make.env(
+        "PATH",
+        format!("{}:/usr/bin:/bin", machine.0.path().display()),
+    );
+    make.args([
+        "test",
+        "--old-file=setup",
+        "CARGO=cargo",
+        "TERCET_CONTAINERS=1",
+    ]);
+    let output = make.output().unwrap();
+    let printed = String::from_utf8_lossy(&output.stdout);
+    assert!(printed.contains("run at unix:///colima.sock"), "{output:?}");
+}
+
+/// In a dev container, the ports of other containers are not on the loopback.
+#[test]
+fn tests_of_mini_assume_no_host_for_their_containers() {
+    let source = fs::read_to_string(root().join("mini/tests/guarantees/servers.rs")).unwrap();
+    assert_eq!(
+        source.matches(".get_host()").count(),
+        source.matches(".get_host_port").count()
+    );
+    assert!(!source.contains("127.0.0.1") && !source.contains("localhost"));
+}
+
+#[test]
 fn switch_of_make_can_be_set_to_off() {
     for value in ["1", "0", "n", "no", "No", "false", "off", "OFF"] {
         let mut make = Command::new("make");

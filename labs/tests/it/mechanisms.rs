@@ -82,8 +82,10 @@ async fn unreadable_records_are_stored_and_skipped() {
 
     w.consume().await;
     assert_eq!(w.points().await, 10);
+    let log = std::fs::read_to_string(&w.log).unwrap();
     for (offset, payload) in unreadable.iter().enumerate() {
         let place = format!("{}, partition 0, offset {offset}", w.topic);
+        assert!(log.contains(&place), "no {place} in {log}");
         let stored = format!(
             "jsonb_agg(convert_from(payload, 'UTF8')) FROM dead_letters WHERE place = '{place}'"
         );

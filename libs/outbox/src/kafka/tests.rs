@@ -4,6 +4,7 @@ use std::{
     task::{Context, Wake, Waker},
 };
 
+use rdkafka::producer::PurgeConfig;
 use tercet_testbed::eventually;
 
 use super::*;
@@ -54,6 +55,24 @@ async fn last_record_of_a_replaced_producer_does_not_wait_for_its_thread() {
     publisher.rebuild().await.unwrap();
     meet.send(()).unwrap();
     drop(publishing);
+    meet.send(()).expect("the thread still hangs");
+}
+
+#[test]
+fn dropped_client_does_not_wait_for_its_thread() {
+    let (publisher, record) = (without_broker(), record());
+    let client = producer::Client::new(&publisher.config, &publisher.log).unwrap();
+    let (meet, messages) = mpsc::sync_channel(0);
+    let waker = Waker::from(Arc::new(Hang(Mutex::new(Some(messages)))));
+    let mut report = Box::pin(publisher.queue(&client.handle, &record, 0).unwrap());
+    let polled = report.as_mut().poll(&mut Context::from_waker(&waker));
+    assert!(polled.is_pending());
+
+    client
+        .handle
+        .purge(PurgeConfig::default().queue().inflight());
+    meet.send(()).unwrap();
+    drop(client);
     meet.send(()).expect("the thread still hangs");
 }
 

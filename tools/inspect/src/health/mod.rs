@@ -157,11 +157,27 @@ async fn readiness(address: &str, within: Duration) -> Result<Health, String> {
 
 #[cfg(test)]
 mod tests {
+    use tercet_testbed::postgres::TestDatabase;
     use tokio::net::TcpListener;
 
     use super::*;
 
     const WITHIN: Duration = Duration::from_secs(5);
+
+    #[tokio::test]
+    async fn connection_limit_of_a_pooler_is_known_by_its_text() {
+        let database = TestDatabase::from_sql("empty", &[]).await;
+        for (text, is_limit) in [
+            ("no more connections allowed (max_client_conn)", true),
+            ("Max client connections reached", true),
+            ("Tenant or user not found", false),
+        ] {
+            let raise = sqlx::AssertSqlSafe(format!("DO $$ BEGIN RAISE '{text}'; END $$"));
+            let error = sqlx::raw_sql(raise).execute(database.pool()).await;
+            let remedy = connection_limit_remedy(&database_error(&error.unwrap_err()));
+            assert_eq!(remedy.is_some(), is_limit, "{text}");
+        }
+    }
 
     #[tokio::test]
     async fn one_address_that_accepts_connections_is_enough() {

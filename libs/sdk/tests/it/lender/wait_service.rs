@@ -5,10 +5,19 @@ use std::{
     time::Instant,
 };
 
-use tercet_protocol::v1::{self as pb, wait_service_client::WaitServiceClient};
+use tercet_protocol::v1::{
+    self as pb,
+    wait_service_client::WaitServiceClient,
+    wait_service_server::{WaitService, WaitServiceServer},
+};
 use tercet_service_kit::client::{channel, request};
 use tercet_testbed::{eventually, local::free_port};
-use tonic::Code;
+use tokio::{sync::mpsc, time::timeout};
+use tonic::{
+    Code, Request, Response,
+    metadata::AsciiMetadataValue,
+    transport::{Server, server::TcpIncoming},
+};
 
 use super::*;
 use crate::library::TIMEOUT;
@@ -62,6 +71,43 @@ async fn invalid_ids_are_refused() {
         assert_eq!(reported.err().map(|it| it.code()), code);
     }
     stop([remote]).await;
+}
+
+/// A participant that passes on the `traceparent` of each report.
+struct Listener(mpsc::UnboundedSender<Option<AsciiMetadataValue>>);
+
+#[tonic::async_trait]
+impl WaitService for Listener {
+    async fn abandon_steps(
+        &self,
+        call: Request<pb::AbandonStepsRequest>,
+    ) -> std::result::Result<Response<pb::AbandonStepsResponse>, tonic::Status> {
+        let _ = self.0.send(call.metadata().get("traceparent").cloned());
+        Ok(Response::new(pb::AbandonStepsResponse::default()))
+    }
+
+    async fn get_ended_waits(
+        &self,
+        _: Request<pb::GetEndedWaitsRequest>,
+    ) -> std::result::Result<Response<pb::GetEndedWaitsResponse>, tonic::Status> {
+        Ok(Response::new(pb::GetEndedWaitsResponse::default()))
+    }
+}
+
+/// There is one each second, and a call without a parent would begin a trace.
+#[tokio::test]
+async fn report_without_steps_is_not_sampled() {
+    let (lender, (sender, mut parents)) = (Lender::new().await, mpsc::unbounded_channel());
+    let incoming = TcpIncoming::bind(([127, 0, 0, 1], 0).into()).unwrap();
+    let url = format!("http://{}", incoming.local_addr().unwrap());
+    let listener = WaitServiceServer::new(Listener(sender));
+    tokio::spawn(Server::builder().serve_with_incoming(listener, incoming));
+
+    let loans = Service::new(Config::new("loans", lender.0.url(), "")).participant("bank", url);
+    let loans = loans.saga::<Transfer<true>>().start().await.unwrap();
+    let parent = timeout(TIMEOUT, parents.recv()).await.unwrap().flatten();
+    stop([loans]).await;
+    assert!(parent.unwrap().as_bytes().ends_with(b"-00"));
 }
 
 /// The plan outlives the small table, and would then read all guards for each command.
