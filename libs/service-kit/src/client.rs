@@ -16,7 +16,7 @@ use tercet_connect::{
     Invalid,
     grpc::{self, Credentials, TOKEN, TlsFailure},
 };
-use tercet_grpc_status::{Code, ProxyAnswer, code_name, decode};
+use tercet_grpc_status::{Code, ProxyAnswer, causes, code_name, decode};
 use tercet_telemetry::metrics::definitions::RPC_CLIENT_CALL_DURATION;
 use tercet_telemetry::propagation;
 use tercet_telemetry::spans::{self, KeyValue};
@@ -354,8 +354,4 @@ pub fn was_not_processed(status: &Status) -> bool {
                 error.is_remote() && (is_shutdown || error.reason() == Some(Reason::REFUSED_STREAM))
             })
     })
-}
-
-fn causes(status: &Status) -> impl Iterator<Item = &(dyn Error + 'static)> {
-    std::iter::successors(status.source(), |error| (**error).source())
 }

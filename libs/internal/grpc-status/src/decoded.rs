@@ -1,5 +1,6 @@
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
+use std::{error::Error, iter::successors};
 
 use tonic::{Code, Status};
 use tonic_types::StatusExt;
@@ -98,4 +99,9 @@ pub fn decode(status: &Status) -> Decoded {
             help.links.iter().map(|link| link.url.clone()).collect()
         }),
     }
+}
+
+/// Returns the errors of the transport that have led to a status, from the outermost on.
+pub fn causes(status: &Status) -> impl Iterator<Item = &(dyn Error + 'static)> {
+    successors(status.source(), |error| (**error).source())
 }

@@ -51,7 +51,7 @@ mod transient;
 mod violations;
 
 pub use code::code_name;
-pub use decoded::{Decoded, Precondition, Resource, decode};
+pub use decoded::{Decoded, Precondition, Resource, causes, decode};
 pub use problem::Problem;
 pub use proxy::ProxyAnswer;
 pub use reason::{ErrorDomain, Reason};

@@ -4,6 +4,8 @@ use std::{error::Error, fmt, sync::Arc};
 
 use tonic::{Code, Status};
 
+use crate::decode;
+
 /// An answer of a proxy, or of another server than the one that was meant. The call may still have taken effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ProxyAnswer {
@@ -37,6 +39,17 @@ impl ProxyAnswer {
         } else {
             None
         }
+    }
+
+    /// Returns whether both a proxy and a server may have sent this status. Tercet's servers add a reason to its codes.
+    pub fn may_be(status: &Status) -> bool {
+        use Code::{Internal, ResourceExhausted, Unavailable, Unimplemented, Unknown};
+
+        matches!(
+            status.code(),
+            Internal | ResourceExhausted | Unavailable | Unimplemented | Unknown
+        ) && decode(status).reason.is_empty()
+            && Self::of(status).is_none()
     }
 
     /// Gives such a status the code and the message that it deserves, and returns any other as it is.

@@ -1,6 +1,6 @@
 //! Repeats an idempotent call on another instance.
 
-use tercet_grpc_status::{ProxyAnswer, code_name, decode};
+use tercet_grpc_status::{ProxyAnswer, code_name};
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 use tonic_health::pb::{HealthCheckRequest, health_client::HealthClient};
@@ -71,14 +71,6 @@ async fn call_through_proxies<T, F: Future<Output = Result<T, Status>>>(
     }
 }
 
-/// Returns whether both a proxy and a server may have sent this error.
 fn has_unknown_sender(status: &Status) -> bool {
-    use Code::{Internal, ResourceExhausted, Unavailable, Unimplemented, Unknown};
-
-    matches!(
-        status.code(),
-        Internal | ResourceExhausted | Unavailable | Unimplemented | Unknown
-    ) && decode(status).reason.is_empty()
-        && ProxyAnswer::of(status).is_none()
-        && !was_not_processed(status)
+    ProxyAnswer::may_be(status) && !was_not_processed(status)
 }

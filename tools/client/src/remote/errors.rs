@@ -3,7 +3,7 @@
 use std::error::Error as _;
 
 use tercet_contracts::ERROR_PAGES;
-use tercet_grpc_status::{ProxyAnswer, code_name};
+use tercet_grpc_status::{ProxyAnswer, causes, code_name};
 use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt as _};
 
@@ -26,11 +26,9 @@ const RECOVERY_ADVICE: [&str; 3] = [
 /// Explains a failed call of `method` of `service` at `url`.
 pub(super) fn explain(service: &str, url: &str, method: &str, status: &Status) -> Failure {
     let status = &match status.code() {
-        // Tercet's servers add a reason to these codes.
-        code @ (Code::Internal | Code::ResourceExhausted | Code::Unimplemented | Code::Unknown)
-            if status.details().is_empty()
-                && status.source().is_none()
-                && ProxyAnswer::of(status).is_none() =>
+        code if code != Code::Unavailable
+            && status.source().is_none()
+            && ProxyAnswer::may_be(status) =>
         {
             let answer = format!("{} {}", code_name(code), status.message());
             ProxyAnswer::Other(answer.trim_end().to_owned()).into()
@@ -96,8 +94,7 @@ pub(super) fn explain(service: &str, url: &str, method: &str, status: &Status) -
 }
 
 fn is_reset(status: &Status) -> bool {
-    let causes = std::iter::successors(status.source(), |error| (**error).source());
-    let mut of_http2 = causes.filter_map(|error| error.downcast_ref::<h2::Error>());
+    let mut of_http2 = causes(status).filter_map(|error| error.downcast_ref::<h2::Error>());
     of_http2.any(|error| error.is_reset() && error.is_remote())
 }
 
