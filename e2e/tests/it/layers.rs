@@ -39,6 +39,27 @@ const LAYERS: [&str; 8] = [
     "domain", "error", "outbox", "gateway", "store", "saga", "app", "grpc",
 ];
 
+/// The two amounts are equal here, so no other test would notice the wrong one. In a fork they may differ.
+#[test]
+fn code_that_moves_or_checks_money_does_not_read_the_price() {
+    let mut search = std::process::Command::new("grep");
+    search.current_dir(root()).args([
+        "-rnF",
+        "--exclude=tests.rs",
+        ".total_minor",
+        "services/order/src/saga",
+        "services/order/src/domain/after_sale/shares.rs",
+        "tools/inspect/src/audit/invariants",
+        "tools/inspect/src/ending",
+        "tools/recover/src",
+    ]);
+    let output = search.output().unwrap();
+    assert!(output.stderr.is_empty(), "{output:?}");
+    for line in String::from_utf8(output.stdout).unwrap().lines() {
+        assert!(line.contains("card_minor("), "use card_minor: {line}");
+    }
+}
+
 #[test]
 fn layers_use_only_allowed_layers() {
     let mut wrong = Vec::new();

@@ -174,7 +174,7 @@ pub(crate) fn lacks_row(facts: &Facts, service: Service) -> bool {
             state,
             Some(Some(OrderState::Confirmed | OrderState::Cancelling))
         );
-    let is_free = facts.order.as_ref().is_some_and(|it| it.total_minor == 0);
+    let is_free = facts.order.as_ref().is_some_and(|it| it.card_minor == 0);
     must_exist && !(is_free && service == Service::Payment) && facts.version(service).is_none()
 }
 

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use sqlx::{PgConnection, types::Json};
+use sqlx::{PgConnection, Row as _, postgres::PgRow, types::Json};
 use tercet_model::{Key, archive::Rows, row};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use crate::domain::{AfterSale, OrderState};
+use crate::domain::{AfterSale, OrderState, card_minor};
 
 /// A `UUIDv7` begins with 48 bits of milliseconds, and the ids of an order's parts are chosen together with its own.
 pub(crate) const TEN_SECONDS: u128 = 10_000 << 80;
@@ -31,12 +31,18 @@ row! {
         payment_id: Uuid,
         reservation_id: Uuid,
         state: String,
-        is_free: bool,
+        is_free: bool = read_is_free,
     }
 }
 
+/// An order that is already archived has no total.
+fn read_is_free(row: &PgRow, _field: &str) -> sqlx::Result<bool> {
+    let total_minor: Option<i64> = row.try_get("total_minor")?;
+    Ok(total_minor.map(card_minor) == Some(0))
+}
+
 impl Candidate {
-    /// Whether its part with this key must have taken effect. An order that costs nothing has no payment.
+    /// Whether its part with this key must have taken effect. An order whose card pays nothing has no payment.
     pub fn relies_on(&self, key: Key) -> bool {
         self.is_confirmed() && !(self.is_free && key == Key::Payment)
     }
@@ -101,7 +107,7 @@ pub async fn lock_finished(
             .await?;
     }
     let finished = sqlx::query_as(
-        "SELECT id AS order_id, payment_id, reservation_id, state, total_minor = 0 AS is_free,
+        "SELECT id AS order_id, payment_id, reservation_id, state, total_minor,
                 ARRAY(SELECT id FROM sagas WHERE subject_id = orders.id) AS saga_ids
            FROM orders
           WHERE id = ANY($1) AND state IN ('CONFIRMED', 'CANCELLED')
@@ -157,7 +163,7 @@ pub async fn incomplete(
     size: i64,
 ) -> sqlx::Result<Vec<Candidate>> {
     let page = sqlx::query_as(
-        "SELECT order_id, payment_id, reservation_id, state, saga_ids, false AS is_free
+        "SELECT order_id, payment_id, reservation_id, state, saga_ids, NULL::bigint AS total_minor
            FROM archived_orders WHERE NOT is_complete AND order_id > $1 ORDER BY order_id LIMIT $2",
     );
     page.bind(after).bind(size).fetch_all(connection).await

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
-use sqlx::PgConnection;
+use sqlx::{PgConnection, Row as _, postgres::PgRow};
 use tercet_model::{detach::Rules, installation::has_table, row};
 use tercet_saga::{Class, Direction, Status};
 use time::OffsetDateTime;
@@ -11,7 +11,7 @@ use uuid::Uuid;
 
 use crate::{
     OrderState, Service,
-    domain::AfterSale,
+    domain::{AfterSale, card_minor},
     saga::{
         StepInfo,
         steps::{
@@ -30,7 +30,8 @@ row! {
         pub state: String,
         pub version: i64,
         pub currency: String,
-        pub total_minor: i64,
+        /// What its card pays.
+        pub card_minor: i64 = read_card_minor,
         pub payment_method: String,
         /// Quantity by SKU.
         pub lines: BTreeMap<String, i64> = tercet_model::json,
@@ -53,7 +54,7 @@ row! {
         /// The version of the payment's event that set or cleared that.
         pub payment_version: i64,
         /// Whether its money is held first.
-        pub has_hold: bool,
+        pub has_hold: bool = read_has_hold,
         pub waiting_reason: Option<String>,
         pub reference: Option<String>,
         pub replaces_order_id: Option<Uuid>,
@@ -67,6 +68,14 @@ row! {
         /// The ids of its events that the outbox has, by version.
         pub event_ids: BTreeMap<i64, Uuid> = tercet_model::json,
     }
+}
+
+fn read_card_minor(row: &PgRow, _field: &str) -> sqlx::Result<i64> {
+    row.try_get("total_minor").map(card_minor)
+}
+
+fn read_has_hold(row: &PgRow, field: &str) -> sqlx::Result<bool> {
+    Ok(row.try_get("is_customer_present")? && read_card_minor(row, field)? > 0)
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
@@ -194,7 +203,7 @@ pub async fn orders(
                 coalesce(s.status, '') AS saga_status, coalesce(s.step, '') AS saga_step,
                 coalesce(s.direction, '') AS saga_direction, coalesce(s.version, 0) AS saga_version, s.stuck_reason,
                 refund_failure IS NOT NULL AS has_refund_failure, payment_version, s.waiting_reason, after_sale,
-                (details ? 'customer_present' AND total_minor > 0) IS TRUE AS has_hold, details->>'reference' AS reference,
+                (details ? 'customer_present') IS TRUE AS is_customer_present, details->>'reference' AS reference,
                 paused.since IS NOT NULL AS is_paused, (details->>'replaces_order_id')::uuid AS replaces_order_id,
                 (SELECT coalesce(sum(quantity * unit_price_minor), 0)::bigint
                    FROM jsonb_to_recordset(lines) AS line (quantity bigint, unit_price_minor bigint)) AS price_minor,

@@ -10,7 +10,7 @@ use tercet_saga::{Direction, Status, Wait};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use crate::domain::{AfterSale, OrderState};
+use crate::domain::{AfterSale, OrderState, card_minor};
 
 row! {
     /// An order; read by its id.
@@ -74,6 +74,11 @@ impl Order {
     /// `None` if this version does not know the stored name.
     pub fn state(&self) -> Option<OrderState> {
         OrderState::parse(&self.state).ok()
+    }
+
+    /// Returns what its card pays.
+    pub fn card_minor(&self) -> i64 {
+        card_minor(self.total_minor)
     }
 
     /// The latest of its sagas: the one that decides how it ends.

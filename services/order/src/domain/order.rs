@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use tercet_order_model::domain::{
     AfterSale, CancelReason, Currency, CustomerId, Money, OrderId, OrderState, PaymentId,
-    PaymentMethod, ReservationId, SagaId, Sku, Units,
+    PaymentMethod, ReservationId, SagaId, Sku, Units, card_minor,
 };
 use time::OffsetDateTime;
 
@@ -16,6 +16,7 @@ pub(crate) struct Order {
     pub(crate) id: OrderId,
     pub(crate) customer_id: CustomerId,
     pub(crate) currency: Currency,
+    /// Its price. For money that moves, use [`card_minor`](Self::card_minor).
     pub(crate) total_minor: i64,
     pub(crate) payment_method: PaymentMethod,
     pub(crate) lines: Vec<Line>,
@@ -152,6 +153,11 @@ impl Order {
             created_at: OffsetDateTime::UNIX_EPOCH,
             updated_at: OffsetDateTime::UNIX_EPOCH,
         }
+    }
+
+    /// Returns what its card pays.
+    pub(crate) fn card_minor(&self) -> i64 {
+        card_minor(self.total_minor)
     }
 
     #[cfg(test)]

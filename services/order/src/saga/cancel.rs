@@ -40,7 +40,7 @@ impl Saga for CancelOrder {
     }
 
     fn kind_of(order: &Purchase) -> &'static str {
-        match order.total_minor {
+        match order.card_minor {
             0 => kind::CANCEL_FREE,
             _ => kind::CANCEL_ORDER,
         }

@@ -116,7 +116,7 @@ commands! {
         request: payment::ChargePaymentRequest {
             payment_id: placing.order.payment_id.to_string(),
             order_id: placing.order.order_id.to_string(),
-            amount_minor: placing.order.total_minor,
+            amount_minor: placing.order.card_minor,
             currency: placing.order.currency.to_string(),
             payment_method: placing.payment_method.as_str().to_owned(),
             reference: placing.reference.clone(),
@@ -135,7 +135,7 @@ commands! {
         request: payment::HoldPaymentRequest {
             payment_id: placing.order.payment_id.to_string(),
             order_id: placing.order.order_id.to_string(),
-            amount_minor: placing.order.total_minor,
+            amount_minor: placing.order.card_minor,
             currency: placing.order.currency.to_string(),
             payment_method: placing.payment_method.as_str().to_owned(),
             reference: placing.reference.clone(),
@@ -173,7 +173,7 @@ commands! {
         request: payment::RefundPaymentRequest {
             payment_id: order.payment_id.to_string(),
             order_id: order.order_id.to_string(),
-            amount_minor: order.total_minor,
+            amount_minor: order.card_minor,
             currency: order.currency.to_string(),
         },
         replies: {
@@ -193,7 +193,7 @@ commands! {
         request: payment::RefundPaymentRequest {
             payment_id: order.payment_id.to_string(),
             order_id: order.order_id.to_string(),
-            amount_minor: order.total_minor,
+            amount_minor: order.card_minor,
             currency: order.currency.to_string(),
         },
         replies: {

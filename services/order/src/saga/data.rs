@@ -21,7 +21,8 @@ pub(crate) struct Purchase {
     pub(crate) order_id: OrderId,
     pub(crate) payment_id: PaymentId,
     pub(crate) reservation_id: ReservationId,
-    pub(crate) total_minor: i64,
+    #[serde(rename = "total_minor")]
+    pub(crate) card_minor: i64,
     pub(crate) currency: Currency,
 }
 
@@ -127,7 +128,7 @@ impl From<&Order> for Purchase {
             order_id: order.id,
             payment_id: order.payment_id,
             reservation_id: order.reservation_id,
-            total_minor: order.total_minor,
+            card_minor: order.card_minor(),
             currency: order.currency,
         }
     }
@@ -137,7 +138,7 @@ impl Placing {
     pub(crate) fn new(order: &Order, return_url: &str, lifetimes: Lifetimes) -> Self {
         let lines = order.lines.iter();
         let mut reservation_ttl_seconds = lifetimes.reservation_seconds;
-        if order.customer_present && order.total_minor > 0 {
+        if order.customer_present && order.card_minor() > 0 {
             // The reservation outlasts the wait for the customer.
             reservation_ttl_seconds += lifetimes.challenge_seconds;
         }

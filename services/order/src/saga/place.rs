@@ -69,7 +69,7 @@ impl Saga for PlaceOrder {
     }
 
     fn kind_of(placing: &Placing) -> &'static str {
-        if placing.order.total_minor == 0 {
+        if placing.order.card_minor == 0 {
             kind::PLACE_FREE
         } else if placing.customer_present {
             kind::PLACE_WITH_HOLD

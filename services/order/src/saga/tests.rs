@@ -53,7 +53,7 @@ pub(crate) fn an_order() -> Placing {
             order_id: Uuid::from_u128(2).into(),
             reservation_id: Uuid::from_u128(3).into(),
             payment_id: Uuid::from_u128(4).into(),
-            total_minor: 1780,
+            card_minor: 1780,
             currency: Currency::parse("EUR").unwrap(),
         },
         lines: vec![(Sku::parse("TEA-GREEN-100G").unwrap(), 2)],

@@ -51,20 +51,20 @@ impl Ended<'_> {
 
     /// The card processor's records show what must have happened to the money.
     pub fn processor(&self, expected: Money) -> Check {
-        let (total, account) = (self.order.total_minor, self.account);
+        let (card_minor, account) = (self.order.card_minor(), self.account);
         let currency = self.order.currency.as_str();
-        let expected = if total == 0 {
+        let expected = if card_minor == 0 {
             Money::Untouched
         } else {
             expected
         };
         let is_exact = |currency: &str| currency.eq_ignore_ascii_case(&self.order.currency);
         let is_paid = matches!(&account.charges[..],
-            [charge] if charge.amount == total && is_exact(&charge.currency));
+            [charge] if charge.amount == card_minor && is_exact(&charge.currency));
         let refunds = account.succeeded_refunds();
         let by_saga = refunds.filter(|refund| !refund.is_by_operator()).count();
         let repaid = self.payment.map_or(0, |payment| payment.repaid_minor);
-        let missing = total - account.refunded();
+        let missing = card_minor - account.refunded();
         let is_back = is_paid
             && (0..=repaid + account.charged_back()).contains(&missing)
             && by_saga <= account.saga_refunds_max();
@@ -76,12 +76,14 @@ impl Ended<'_> {
             Money::UntouchedOrBack => is_untouched || is_back,
         };
         let expected = match expected {
-            Money::Kept => movements((1, total), (0, 0), currency),
+            Money::Kept => movements((1, card_minor), (0, 0), currency),
             Money::UntouchedOrBack if account.captured() == 0 => {
                 movements((0, 0), (0, 0), currency)
             }
             Money::Untouched => movements((0, 0), (0, 0), currency),
-            Money::Back | Money::UntouchedOrBack => movements((1, total), (1, total), currency),
+            Money::Back | Money::UntouchedOrBack => {
+                movements((1, card_minor), (1, card_minor), currency)
+            }
         };
         let charged = account.charges.first();
         let found = movements(

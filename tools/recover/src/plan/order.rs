@@ -224,7 +224,7 @@ pub(super) fn show_payment(facts: &Facts, order: &Order) -> Option<Step> {
         && sale.withdrawn_version < payment.version;
     let has_other_version = is_ahead || may_get_outdated_event;
     let known = sale.known_refunds(
-        (order.state() == Some(OrderState::Cancelled)).then_some(order.total_minor),
+        (order.state() == Some(OrderState::Cancelled)).then_some(order.card_minor),
         order.cancel_saga_id.is_some(),
         order.has_refund_failure,
     );

@@ -83,7 +83,7 @@ fn missing(facts: &Facts, charge: Option<&Charge>, wanted: Wanted<'_>) -> Option
     let charge = match (wanted, charge) {
         // Its saga sends the charge again, or its undo.
         (Wanted::Open(_), _) | (Wanted::Undone, None) => return None,
-        (Wanted::Kept(order), None) if order.total_minor == 0 => return None,
+        (Wanted::Kept(order), None) if order.card_minor == 0 => return None,
         (Wanted::Kept(_), None) => return Some(no_charge()),
         (Wanted::Kept(_) | Wanted::Undone, Some(charge)) => charge,
     };
@@ -94,8 +94,7 @@ fn missing(facts: &Facts, charge: Option<&Charge>, wanted: Wanted<'_>) -> Option
     );
     Some(match &facts.order {
         Some(order)
-            if (order.total_minor, &order.currency)
-                == (capture.amount_minor, &capture.currency) =>
+            if (order.card_minor, &order.currency) == (capture.amount_minor, &capture.currency) =>
         {
             Step::RestorePayment(capture)
         }

@@ -15,7 +15,7 @@ const SAGA: Uuid = Uuid::from_u128(1);
 fn confirmed() -> Facts {
     let mut order = Order::default();
     (order.state, order.saga_status) = ("CONFIRMED".into(), "COMPLETED".into());
-    (order.total_minor, order.currency, order.version) = (500, "EUR".into(), 2);
+    (order.card_minor, order.currency, order.version) = (500, "EUR".into(), 2);
     (order.saga_ids, order.lines) = (vec![SAGA], [("CUP".into(), 2)].into());
     let mut payment = Payment::default();
     (payment.state, payment.currency) = ("CHARGED".into(), "EUR".into());

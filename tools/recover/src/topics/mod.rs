@@ -18,7 +18,7 @@ use tercet_contracts::{
 };
 use tercet_inspect::audit::{Record, TopicSource, Topics};
 use tercet_order_model::{
-    domain::{AfterSale, Change, Units},
+    domain::{AfterSale, Change, Units, card_minor},
     saga::steps::{REFUND_PAYMENT, REFUND_RETURN},
 };
 use tercet_payment_model::recovery::COUNTED_TWICE;
@@ -180,7 +180,7 @@ impl Story {
                 self.replaces_order_id = placed.replaces_order_id.parse().ok();
                 let lines = placed.lines.into_iter();
                 self.lines = lines.map(|line| (line.sku, line.quantity)).collect();
-                self.has_hold = placed.customer_present && placed.total_minor > 0;
+                self.has_hold = placed.customer_present && card_minor(placed.total_minor) > 0;
             }
             pb::OrderConfirmed::NAME => {
                 let confirmed: pb::OrderConfirmed = parse(record)?;

@@ -26,8 +26,8 @@ impl AfterSale {
         known
     }
 
-    /// The payment's report, or else an estimate from the order's row. `cancelled_minor` is the order's total if it is
-    /// cancelled. If a refund has failed, the estimate takes it for the latest one.
+    /// The payment's report, or else an estimate from the order's row. `cancelled_minor` is the card's amount if the order
+    /// is cancelled. If a refund has failed, the estimate takes it for the latest one.
     pub fn known_refunds(
         &self,
         cancelled_minor: Option<i64>,
@@ -35,12 +35,12 @@ impl AfterSale {
         has_failure: bool,
     ) -> Refunds {
         // Nothing else in the row shows that a cancelled order was charged. `tercet recover` corrects the others.
-        let total_minor = cancelled_minor.filter(|_| has_cancel_saga || has_failure);
+        let card_minor = cancelled_minor.filter(|_| has_cancel_saga || has_failure);
         self.refunds.unwrap_or_else(|| {
             let granted =
                 |taken: &Return| taken.refunded_minor.unwrap_or_default() + taken.owed_minor;
             let mut amounts: Vec<i64> = self.completed_returns().map(granted).collect();
-            amounts.extend(total_minor.map(|total| total - amounts.iter().sum::<i64>()));
+            amounts.extend(card_minor.map(|charged| charged - amounts.iter().sum::<i64>()));
             let failed = amounts.iter().rfind(|minor| has_failure && **minor > 0);
             let owed_minor = failed.copied().unwrap_or_default();
             Refunds {

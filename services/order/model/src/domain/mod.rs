@@ -2,6 +2,7 @@
 
 mod after_sale;
 mod balance;
+mod card;
 mod exchange;
 mod ids;
 mod order;
@@ -12,6 +13,7 @@ pub use after_sale::{
     AfterSale, Change, Return, Shipment, ShipmentState, Units, is_same_tracking_number,
 };
 pub use balance::Refunds;
+pub use card::card_minor;
 pub use exchange::{FailedExchange, Link, Replacement};
 pub use ids::{EventId, OrderId, PaymentId, ReservationId, SagaId};
 pub use order::{CancelReason, LINES_MAX, MissingLine, OrderState, QUANTITY_MAX, UnknownState};

@@ -46,7 +46,7 @@ impl App {
     }
 
     async fn read_payment(&self, order: &Order) -> Option<Payment> {
-        let peer = self.payment.as_ref().filter(|_| order.total_minor > 0)?;
+        let peer = self.payment.as_ref().filter(|_| order.card_minor() > 0)?;
         let read = |channel| async {
             let payment_id = order.payment_id.to_string();
             let request = peer.request(GetPaymentRequest { payment_id }, DEADLINE);

@@ -5,7 +5,7 @@ use crate::domain::{Order, OrderState, Refunds, Replacement, order::units_of};
 impl Order {
     pub(crate) fn refunds(&self) -> Refunds {
         self.after_sale.shown_refunds(
-            (self.state == OrderState::Cancelled).then_some(self.total_minor),
+            (self.state == OrderState::Cancelled).then_some(self.card_minor()),
             self.cancel_saga_id.is_some(),
             self.refund_failure.is_some(),
         )

@@ -1,6 +1,6 @@
-//! Splits what was paid into the shipping costs and a share for each unit.
+//! Splits what the card has paid into the shipping costs and a share for each unit.
 //!
-//! Only running sums are rounded, and a share is the difference of two. So all shares add up to the total.
+//! Only running sums are rounded, and a share is the difference of two. So all shares add up to the card's amount.
 
 use std::collections::BTreeMap;
 
@@ -27,7 +27,7 @@ impl<'a> Shares<'a> {
             .map(|costs| costs.amount_minor)
             .fold(0, i64::saturating_add);
         let step = card::step_minor(order.currency);
-        let shipping_minor = shipping.min(order.total_minor) / step * step;
+        let shipping_minor = shipping.min(order.card_minor()) / step * step;
         let price = |line: &Line| i128::from(line.unit_price_minor) * i128::from(line.quantity);
         let adjusted = |line: &Line| {
             let own = others
@@ -49,7 +49,7 @@ impl<'a> Shares<'a> {
         };
         let all = order.lines.iter().map(weight).sum();
         let mut so_far = 0;
-        let up_to = |weight| part(order.total_minor - shipping_minor, weight, all, step);
+        let up_to = |weight| part(order.card_minor() - shipping_minor, weight, all, step);
         let lines = order.lines.iter().map(|line| {
             let before = up_to(so_far);
             so_far += weight(line);

@@ -295,7 +295,7 @@ fn any_reply(command: &Command, result: CommandResult) -> Option<Reply> {
 #[test]
 fn faults_never_leave_a_partial_order() {
     let mut free = an_order();
-    free.order.total_minor = 0;
+    free.order.card_minor = 0;
     for placing in [an_order(), with_customer(), free] {
         let order = placing.order;
         let pivot = if placing.customer_present {
@@ -313,7 +313,7 @@ fn faults_never_leave_a_partial_order() {
             let returned = did(&Command::ReturnStock(order));
             let is_whole = match (run.status, &run.locals[..]) {
                 (Status::Completed, [Local::ConfirmOrder]) => {
-                    paid == (order.total_minor > 0)
+                    paid == (order.card_minor > 0)
                         && reserved
                         && sold
                         && did(&pivot)
@@ -378,7 +378,7 @@ fn largest_order_fits_into_the_saga_row() {
     let sku = Sku::parse(&"X".repeat(Sku::LENGTH_MAX)).unwrap();
     let order = Placing {
         order: Purchase {
-            total_minor: i64::MAX,
+            card_minor: i64::MAX,
             ..an_order().order
         },
         lines: vec![(sku, QUANTITY_MAX); LINES_MAX],

@@ -23,7 +23,7 @@ pub(super) fn within_the_order(evidence: &Evidence, sales: &Sales, _: Duration) 
         if after.is_with_warehouse() && order.state() != Some(OrderState::Confirmed) {
             return Some(format!("{}, but the warehouse has it", order.state));
         }
-        (shares > order.total_minor || left.any(|it| it < 0))
+        (shares > order.card_minor() || left.any(|it| it < 0))
             .then(|| "more is shipped or returned than was sold".to_owned())
     })
 }

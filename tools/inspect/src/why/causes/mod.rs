@@ -104,7 +104,7 @@ pub(super) fn add_after_sale(diagnosis: &mut Diagnosis, order: &Order, after: &A
         diagnosis.sentence = format!("{sold}; {}.", phrases.join("; "));
     }
     let refunds = after.shown_refunds(
-        (order.state() == Some(OrderState::Cancelled)).then_some(order.total_minor),
+        (order.state() == Some(OrderState::Cancelled)).then_some(order.card_minor()),
         order.cancel_saga_id.is_some(),
         order.refund_failure.is_some(),
     );
