@@ -108,6 +108,7 @@ pub(crate) fn reservation(state: &str) -> Reservation {
 pub(crate) fn event(version: i64, event_type: &str) -> Event {
     Event {
         id: EVENT,
+        aggregate_type: "payment".into(),
         aggregate_id: PAYMENT.to_string(),
         version,
         topic: "tercet.payment.events.v1".into(),

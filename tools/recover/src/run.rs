@@ -87,6 +87,9 @@ impl<'a> Run<'a> {
         let outside = outside.await.map_err(Failure::unreachable)?;
         let cases = self.find(&outside, None).await?;
         progress.done(&format!("cases: {}", cases.len()));
+        if let Some(note) = outside.topics.unchecked.note() {
+            self.screen.message(&note);
+        }
         Ok((outside, cases))
     }
 

@@ -2,6 +2,7 @@
 
 mod benchmark;
 mod during_cancel;
+mod other_aggregates;
 mod prefix_change;
 
 use std::time::Duration;

@@ -232,7 +232,7 @@ async fn postgres_tool(fixture: &Fixture, service: Service, tool: &str, options:
     assert!(output.status.success(), "{tool}: {output:?}");
 }
 
-pub(super) fn command(fixture: &Fixture, line: &str) -> Command {
+pub(crate) fn command(fixture: &Fixture, line: &str) -> Command {
     let mut command = Command::new(program("tercet"));
     command.arg("--json").args(line.split(' '));
     command.envs(fixture.operator_variables());

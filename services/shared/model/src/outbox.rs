@@ -18,6 +18,7 @@ use crate::{
 pub struct Event {
     /// Equal to `ce_id`.
     pub id: Uuid,
+    pub aggregate_type: String,
     pub aggregate_id: String,
     pub version: i64,
     pub topic: String,
@@ -63,7 +64,7 @@ macro_rules! events {
     // A lease whose row names a later end lasts only while its relay is alive.
     ($or_all:literal, $wanted:literal) => {
         concat!("
-        SELECT e.event_id, e.aggregate_id, e.aggregate_version, topic, event_type, stand_in_id,
+        SELECT e.event_id, e.aggregate_type, e.aggregate_id, e.aggregate_version, topic, event_type, stand_in_id,
                CASE WHEN headers->>'ce_outcome' = 'final' THEN headers->>'ce_commandid' END
                    AS outcome_of,
                ARRAY[e.created_at, now()] AS written,
@@ -145,6 +146,7 @@ impl FromRow<'_, PgRow> for Event {
         let is_pending: bool = row.try_get("is_pending")?;
         Ok(Self {
             id: row.try_get("event_id")?,
+            aggregate_type: row.try_get("aggregate_type")?,
             aggregate_id: row.try_get("aggregate_id")?,
             version: row.try_get("aggregate_version")?,
             topic: row.try_get("topic")?,

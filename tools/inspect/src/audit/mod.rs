@@ -16,6 +16,7 @@ mod reader;
 mod recovered;
 mod report;
 pub(crate) mod topics;
+mod unchecked;
 
 use std::time::Duration;
 
@@ -31,6 +32,7 @@ pub use tercet_processor::Rate;
 use time::OffsetDateTime;
 pub use topics::Publication;
 pub use topics::{Record, TopicSource, Topics};
+pub use unchecked::UncheckedTypes;
 
 pub use crate::models::{Evidence, Outbox, Sources};
 use crate::{endpoints::SIMULATOR_KEY, models::Sales};
@@ -92,6 +94,7 @@ pub async fn run(
     let (none, sales) = (gaps::Gaps(Vec::new()), Sales::default());
     (reader.read_stock(|page| outcome.judge(&page, &sales, options.settle, &none))).await?;
     outcome.other_charges = reader.other_charges();
+    outcome.unchecked_types = reader.published.unchecked;
     outcome.former_prefixes = reader.former.prefixes();
     Ok(outcome.finish(reader.gaps))
 }

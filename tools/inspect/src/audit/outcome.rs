@@ -15,7 +15,10 @@ use tercet_money::Currency;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use super::{Evidence, Finding, LeftOut, Report, former::FormerPrefix, gaps::Gaps, invariants};
+use super::{
+    Evidence, Finding, LeftOut, Report, UncheckedTypes, former::FormerPrefix, gaps::Gaps,
+    invariants,
+};
 use crate::models::Sales;
 
 /// Of one invariant. A wrong key makes a finding of every order, and those must not fill the memory.
@@ -33,6 +36,8 @@ pub struct Outcome {
     pub since: Option<OffsetDateTime>,
     /// The charges of other programs and installations at the card processor. They are not checked.
     pub other_charges: usize,
+    /// The types of aggregates that the audit does not know.
+    pub(super) unchecked_types: UncheckedTypes,
     /// The findings beyond those that the report lists.
     pub unlisted_findings: usize,
     /// The other values of `TOPIC_PREFIX` whose topics were read, because stored events name them.
@@ -62,6 +67,7 @@ impl Outcome {
             left_out: Vec::new(),
             since,
             other_charges: 0,
+            unchecked_types: UncheckedTypes::default(),
             unlisted_findings: 0,
             former_prefixes: Vec::new(),
         }
@@ -143,6 +149,9 @@ impl Outcome {
                 "charges of other programs, not checked: {}",
                 self.other_charges
             );
+        }
+        if let Some(note) = self.unchecked_types.note() {
+            let _ = writeln!(notes, "{note}");
         }
         for FormerPrefix { prefix, skipped } in &self.former_prefixes {
             let result = skipped.as_ref().map_or_else(

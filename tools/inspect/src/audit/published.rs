@@ -9,6 +9,7 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{
+    UncheckedTypes,
     finding::{Finding, INSTALLATION},
     topics::{Committed, Position, Publication, Record, TopicSource, Topics},
 };
@@ -32,6 +33,7 @@ pub(super) struct Published {
     /// The identity of each database, if it is known.
     pub(super) ours: PerService<Option<Installation>>,
     foreign: Foreign,
+    pub(super) unchecked: UncheckedTypes,
 }
 
 impl Published {
@@ -45,15 +47,20 @@ impl Published {
             has_any: false,
             ours: PerService::default(),
             foreign: Foreign::new(),
+            unchecked: UncheckedTypes::default(),
         })
     }
 
     /// Reads on to the topics' ends. The first time, before the databases, it adds our aggregates to `work`.
     pub(super) async fn read(&mut self, work: Option<PerService<Scratch>>) -> anyhow::Result<()> {
         let (records, ours) = (self.records.clone(), self.ours);
-        let add = move |(has_any, foreign): &mut (bool, Foreign), record: Record<'_>| {
+        let add = move |(has_any, foreign, unchecked): &mut (bool, Foreign, UncheckedTypes),
+                        record: Record<'_>| {
             let (it, is_first) = (record.publication, work.is_some());
             *has_any = true;
+            if !unchecked.admit(it.service, record.aggregate_type) {
+                return Ok(());
+            }
             if let Some(work) = &work {
                 match record.installation.zip(ours[it.service]) {
                     Some((named, ours)) if is_foreign(Some(named), ours.id) => {
@@ -77,9 +84,10 @@ impl Published {
             );
             records[it.service].push(&it.aggregate_id, &stored)
         };
-        let (has_any, foreign) = self.position.read(&self.source, add).await?;
+        let (has_any, foreign, unchecked) = self.position.read(&self.source, add).await?;
         self.has_any |= has_any;
         self.foreign.extend(foreign);
+        self.unchecked.0.extend(unchecked.0);
         Ok(())
     }
 

@@ -286,6 +286,8 @@ impl<'a> Reader<'a> {
             page.read_rows(service, database, &uuids(ids)).await?;
             self.sales.read_rows(service, database, &uuids(ids)).await?;
             let mut events = outbox::events_of(database, ids).await?;
+            let unchecked = &mut self.published.unchecked;
+            events.retain(|event| unchecked.admit(service, Some(&event.aggregate_type)));
             outbox::mark_unconfirmed(database, &mut events).await?;
             let mut guards = Vec::new();
             if service.is_participant() {

@@ -76,6 +76,7 @@ pub(super) type Committed = BTreeMap<(Service, i32), i64>;
 #[derive(Debug)]
 pub struct Record<'a> {
     pub publication: Publication,
+    pub aggregate_type: Option<&'a str>,
     pub payload: &'a [u8],
     /// `ce_installation`. A record of an earlier release has none.
     pub installation: Option<&'a str>,
@@ -341,6 +342,7 @@ fn record<'a>(message: &'a BorrowedMessage<'_>) -> Option<Record<'a>> {
             event_type: text("ce_type")?.to_owned(),
             came_first: true,
         },
+        aggregate_type: text("ce_aggregatetype"),
         payload: message.payload().unwrap_or_default(),
         installation: text(tercet_model::installation::HEADER),
         saga_id: text(SAGA_ID_HEADER).and_then(|id| id.parse().ok()),

@@ -16,7 +16,7 @@ use tercet_contracts::{
     events::v1 as pb,
     saga::v1::Direction,
 };
-use tercet_inspect::audit::{Record, TopicSource, Topics};
+use tercet_inspect::audit::{Record, TopicSource, Topics, UncheckedTypes};
 use tercet_order_model::{
     domain::{AfterSale, Change, Units, card_minor},
     saga::steps::{REFUND_PAYMENT, REFUND_RETURN},
@@ -88,6 +88,7 @@ pub(crate) struct Latest {
     pub(crate) aggregates: BTreeMap<(Service, Uuid), Published>,
     /// The installations that the records of each topic name.
     pub(crate) installations: PerService<BTreeSet<String>>,
+    pub(crate) unchecked: UncheckedTypes,
 }
 
 #[derive(Deserialize)]
@@ -100,7 +101,9 @@ pub(crate) async fn read(source: &TopicSource, ours: PerService<String>) -> anyh
     let add = move |latest: &mut Latest, record: Record<'_>| {
         let service = record.publication.service;
         latest.installations[service].extend(record.installation.map(str::to_owned));
-        if record.installation.is_none_or(|it| it == ours[service]) {
+        if record.installation.is_none_or(|it| it == ours[service])
+            && latest.unchecked.admit(service, record.aggregate_type)
+        {
             add(latest, &record);
         }
     };
