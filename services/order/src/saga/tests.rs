@@ -97,7 +97,8 @@ pub(super) fn reply(step: &str, direction: Direction, event: &str, fields: &Valu
     read(&outcome_of(step, direction, event, fields)).unwrap()
 }
 
-fn assert_agrees_with_the_model<S: Saga>(kind: &'static str) {
+/// Returns the rows that [`HASHES`] lacks.
+fn assert_agrees_with_the_model<S: Saga>(kind: &'static str) -> Vec<String> {
     let mut missing = Vec::new();
     for version in (1..=S::VERSION).rev().take(2) {
         let definition = Definition::<S>::of_kind(kind, version, Timing::default()).unwrap();
@@ -122,26 +123,29 @@ fn assert_agrees_with_the_model<S: Saga>(kind: &'static str) {
         );
         let hash = definition.id().hash;
         if !HASHES.contains(&(kind, version, &hash)) {
-            missing.push((kind, version, hash));
+            missing.push(format!("({kind:?}, {version}, {hash:?}),"));
         }
     }
-    assert!(
-        missing.is_empty(),
-        "HASHES lacks {missing:?}. A new step needs `.since(…)` in the model."
-    );
+    missing
 }
 
 #[test]
 fn each_version_of_each_kind_keeps_its_steps_and_the_model_describes_them() {
+    let mut missing = Vec::new();
     for kind in kinds() {
-        if is_placing(kind) {
-            assert_agrees_with_the_model::<PlaceOrder>(kind);
+        missing.extend(if is_placing(kind) {
+            assert_agrees_with_the_model::<PlaceOrder>(kind)
         } else if is_returning(kind) {
-            assert_agrees_with_the_model::<ReturnLines>(kind);
+            assert_agrees_with_the_model::<ReturnLines>(kind)
         } else {
-            assert_agrees_with_the_model::<CancelOrder>(kind);
-        }
+            assert_agrees_with_the_model::<CancelOrder>(kind)
+        });
     }
+    assert!(
+        missing.is_empty(),
+        "A new step needs `.since(…)` in the model. HASHES lacks:\n{}",
+        missing.join("\n")
+    );
 }
 
 #[test]
