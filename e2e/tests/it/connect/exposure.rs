@@ -1,6 +1,8 @@
 //! No port listens beyond the loopback without authentication and TLS, unless `AUTH_INSECURE` allows it. The servers
 //! here listen on all addresses, and are called on the loopback.
 
+mod sdk;
+
 use std::{net::SocketAddr, time::Duration};
 
 use tercet_client::remote::Remote;
@@ -131,16 +133,6 @@ fn json_port_is_checked_although_grpc_is_on_the_loopback() {
 }
 
 #[tokio::test]
-async fn sdk_service_without_authentication_stays_on_the_loopback() {
-    let database = TestDatabase::from_sql("empty", &[]).await;
-    let mut config = tercet_sdk::Config::new("desk", database.url(), "");
-    config.grpc_addr = on_all_addresses(free_port());
-    let started = tercet_sdk::Service::new(config).start().await;
-    let error = format!("{:?}", started.err().unwrap());
-    assert!(error.contains(NO_AUTHENTICATION), "{error}");
-}
-
-#[tokio::test]
 async fn tls_needs_tokens_or_a_required_client_certificate() {
     let files = Files::new();
     let tokens = (
@@ -261,17 +253,5 @@ async fn order_service_refuses_a_participants_url_before_it_migrates() {
     let output = timeout(SOON, service.output()).await.unwrap().unwrap();
     let log = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     assert!(log.contains(NO_TLS), "{log}");
-    assert_not_migrated(&database).await;
-}
-
-#[tokio::test]
-async fn sdk_service_refuses_a_participants_url_before_it_migrates() {
-    let database = TestDatabase::from_sql("empty", &[]).await;
-    let mut config = tercet_sdk::Config::new("desk", database.url(), "");
-    config.grpc_addr = ([127, 0, 0, 1], 0).into();
-    config.admin_addr = config.grpc_addr;
-    let service = tercet_sdk::Service::new(config).participant("bank", "ftp://127.0.0.1:1");
-    let error = format!("{:?}", service.start().await.err().unwrap());
-    assert!(error.contains("the URL of bank"), "{error}");
     assert_not_migrated(&database).await;
 }
