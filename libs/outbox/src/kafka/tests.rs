@@ -72,6 +72,7 @@ fn dropped_client_does_not_wait_for_its_thread() {
         .handle
         .purge(PurgeConfig::default().queue().inflight());
     meet.send(()).unwrap();
+    drop(report);
     drop(client);
     meet.send(()).expect("the thread still hangs");
 }

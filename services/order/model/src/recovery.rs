@@ -88,7 +88,7 @@ pub struct LiveSaga {
     pub is_busy: bool,
 }
 
-fn after_sale(row: &sqlx::postgres::PgRow, column: &str) -> sqlx::Result<AfterSale> {
+fn after_sale(row: &PgRow, column: &str) -> sqlx::Result<AfterSale> {
     Ok(tercet_model::optional_json(row, column)?.unwrap_or_default())
 }
 
