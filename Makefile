@@ -136,10 +136,10 @@ e2e: build-tests ## Only the end-to-end tests that are not slow, with their outp
 compose-e2e: up ## Test the system in Docker: the examples of getting started, and end-to-end tests that only place orders
 	$(WITH_TOOLS) scripts/compose-e2e.sh
 
-mini-e2e: setup-build ## Follow the README of mini/ in a copy of that folder: Compose, each ending, the kill, its tests and the fourth program; needs Docker
+mini-e2e: setup-build ## Follow the README and the guide of mini/, each in a copy of that folder; needs Docker
 	@scripts/requirements.sh compose buildx
 	@scripts/setup.sh grpcurl
-	$(WITH_TOOLS) $(CARGO) test --workspace --test e2e -- --ignored compose::mini::
+	$(WITH_TOOLS) $(CARGO) test --workspace --test e2e -- --ignored --test-threads 1 compose::mini::
 
 IMAGES ?= localhost
 k8s-e2e: ## Install, scale, upgrade and roll back under load, on kubectl's cluster [LOAD="kind load docker-image"; or IMAGES=REGISTRY LOAD="docker push"]

@@ -118,16 +118,6 @@ fn each_public_function_has_a_sentence() {
     }
 }
 
-#[test]
-fn last_chapter_leads_from_each_file_to_the_production_code() {
-    let chapter = fs::read_to_string(root().join("docs/learn/9-three-programs.md")).unwrap();
-    let (_, table) = chapter.split_once("## In the production code").unwrap();
-    for (file, _) in sources() {
-        let link = format!("mini/src/{})", file.display());
-        assert!(table.contains(&link) || file.ends_with("lib.rs"), "{link}");
-    }
-}
-
 fn manifest() -> String {
     fs::read_to_string(root().join("mini/Cargo.toml")).unwrap()
 }

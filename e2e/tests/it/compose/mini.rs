@@ -1,4 +1,4 @@
-//! The README of mini/, followed in a copy of that folder outside the repository.
+//! The README and the guide of mini/, followed in a copy of that folder outside the repository.
 
 use std::{collections::BTreeSet, fs, path::Path, process::Command};
 
@@ -8,13 +8,14 @@ use tercet_testbed::eventually;
 use super::readme::section;
 use crate::{
     fixture::{self, SOON},
-    layers::root,
+    layers::{entries, root},
     manual::blocks,
     readme::answers_as_it_shows,
     trace_shape::jaeger,
 };
 
 const README: &str = "mini/README.md";
+const GUIDE: &str = "mini/GUIDE.md";
 const FOURTH_PROGRAM: &str = "Add a fourth program\n";
 /// Not the folder's name, so that the test leaves the data of a reader's own copy alone.
 const PROJECT: &str = "tercet-mini-test";
@@ -31,6 +32,25 @@ order 60
 … ORDER_STATUS_RUNNING … ORDER_STATUS_CONFIRMED
 ```"#;
 
+/// Each half of each alert's expression gets a cause of its own.
+const CAUSES_OF_ALERTS: &str = r#"```sh
+alerts() { curl --silent localhost:9090/api/v1/alerts | grep -o '[A-Za-z]*HeldUp","instance":"[a-z]*' | sort | tr -d '"' | xargs; }
+await() { for _ in $(seq 60); do [ "$(alerts)" = "$1" ] && break; sleep 1; done; echo "[$(alerts)]"; }
+sql() { docker compose exec -T "$1-db" psql -U postgres -qc "$2" </dev/null; }
+sql order "INSERT INTO sagas VALUES (gen_random_uuid(), '{}', '', 'refund', NULL, 1, true, now() - interval '1 h', 'infinity')"
+sql order "INSERT INTO dead_letters (place, error) VALUES ('', '')"
+sql inventory "INSERT INTO outbox (aggregate, version, name, payload, traceparent, due_at, created_at)
+               VALUES ('', 1, '', '{}', '', 'infinity', now() - interval '1 h')"
+docker compose stop payment
+await 'EventsHeldUp,instance:inventory EventsHeldUp,instance:order OrdersHeldUp,instance:order OrdersHeldUp,instance:payment'
+sql order "DELETE FROM sagas WHERE stuck; DELETE FROM dead_letters"; sql inventory "DELETE FROM outbox"
+docker compose start payment
+await ''
+```
+```text
+[EventsHeldUp,instance:inventory EventsHeldUp,instance:order OrdersHeldUp,instance:order OrdersHeldUp,instance:payment] … []
+```"#;
+
 fn copy_of_mini() -> TempDir {
     let copy = TempDir::new().unwrap();
     let mut shell = Command::new("sh");
@@ -42,11 +62,14 @@ fn copy_of_mini() -> TempDir {
 
 /// Runs a section's commands in the copy, and then `more`, which is written like a section.
 fn follow(copy: &Path, heading: &str, more: &str) {
+    run_in(copy, &format!("{}\n{more}", section(README, heading)));
+}
+
+fn run_in(copy: &Path, text: &str) {
     let enter = format!(
         "```sh\ncd '{}'; unset CARGO_TARGET_DIR; export COMPOSE_PROJECT_NAME={PROJECT}\n",
         copy.display()
     );
-    let text = format!("{}\n{more}", section(README, heading));
     answers_as_it_shows(&text.replace("```sh\n", &enter));
 }
 
@@ -114,6 +137,38 @@ fn readme_commands_print_the_shown_output() {
     add_fourth_program(copy);
     follow(copy, FOURTH_PROGRAM, ORDER_DURING_A_DEPLOYMENT);
     follow(copy, "Test it\n", "");
+}
+
+#[test]
+fn patches_of_the_guide_fit_the_files_and_are_all_used() {
+    let (copy, guide) = (
+        copy_of_mini(),
+        fs::read_to_string(root().join(GUIDE)).unwrap(),
+    );
+    let patches: Vec<_> = guide
+        .lines()
+        .filter(|line| line.starts_with("git apply "))
+        .collect();
+    assert_eq!(patches.len(), entries(&copy.path().join("guide")).len());
+
+    let mut shell = Command::new("sh");
+    shell.args(["-ec", &patches.join("\n")]).current_dir(&copy);
+    let output = shell.output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+}
+
+#[test]
+#[ignore = "needs Docker: make mini-e2e"]
+fn guide_commands_print_the_shown_output() {
+    let (copy, _containers) = (copy_of_mini(), Containers);
+    let guide = fs::read_to_string(root().join(GUIDE)).unwrap();
+    // One at a time, so that a step that fails ends the test.
+    for step in guide.split("\n## ").filter(|step| step.contains("```sh")) {
+        run_in(copy.path(), step);
+    }
+    killed_order_has_one_trace();
+    run_in(copy.path(), &format!("\n{}", money_moves(4, 1)));
+    run_in(copy.path(), &format!("\n{CAUSES_OF_ALERTS}"));
 }
 
 /// A command that counts the card processor's records, with its output.
