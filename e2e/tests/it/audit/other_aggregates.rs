@@ -12,9 +12,9 @@ use crate::{
 /// Each payment gets two: one with the payment's id, and one with an id of its own. Their versions pass the payment's.
 const GIFT_CARDS: &str = "
     WITH added AS (
-        INSERT INTO outbox_events (event_id, aggregate_type, aggregate_id, aggregate_version, topic, event_type, payload, headers)
+        INSERT INTO outbox_events (event_id, aggregate_type, aggregate_id, aggregate_version, topic, event_type, payload, headers, created_at)
         SELECT gen_random_uuid(), 'gift_card', card, version, topic, 'shop.GiftCardDebited',
-               jsonb_build_object('orderId', payload->'orderId'), headers - 'ce_commandid' - 'ce_outcome' - 'ce_sagaid'
+               jsonb_build_object('orderId', payload->'orderId'), headers - 'ce_commandid' - 'ce_outcome' - 'ce_sagaid', now()
           FROM outbox_events, unnest(ARRAY[aggregate_id, 'ffffffff' || substr(aggregate_id, 9)]) AS card,
                generate_series(1, 9) AS version
          WHERE aggregate_version = 1 ORDER BY version

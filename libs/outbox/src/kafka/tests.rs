@@ -58,8 +58,8 @@ async fn last_record_of_a_replaced_producer_does_not_wait_for_its_thread() {
     meet.send(()).expect("the thread still hangs");
 }
 
-#[test]
-fn dropped_client_does_not_wait_for_its_thread() {
+#[tokio::test]
+async fn dropped_client_does_not_wait_for_its_thread() {
     let (publisher, record) = (without_broker(), record());
     let client = producer::Client::new(&publisher.config, &publisher.log).unwrap();
     let (meet, messages) = mpsc::sync_channel(0);

@@ -114,7 +114,7 @@ async fn pivot_that_is_refused_at_the_deadline_needs_no_operator() {
     stop([first]).await;
 
     let at_the_deadline = sqlx::query(
-        "UPDATE sagas SET started_at = now() - interval '1 hour', next_action_at = now() WHERE subject_id = $1",
+        "UPDATE tercet_sdk.sagas SET started_at = now() - interval '1 hour', next_action_at = now() WHERE subject_id = $1",
     );
     at_the_deadline
         .bind(id)
