@@ -6,7 +6,6 @@ cd "$(dirname "$0")/.."
 [ $# = 0 ] || { echo "usage: scripts/trim.sh" >&2; exit 2; }
 changes=$(git status --porcelain)
 [ -z "$changes" ] || { echo "trim: commit your changes first, so that git can undo this" >&2; exit 1; }
-[ -d libs/sdk ] || { echo "trim: this checkout is already trimmed" >&2; exit 1; }
 
 # edit EXPRESSION FILE…: runs a substitution of Perl on each whole file.
 edit() { perl -0pi -e "$1" "${@:2}"; }
@@ -53,4 +52,5 @@ edit 's/^for package in .*\n//m; s/ +nice .*dbos.*\n//; s/\{tools\/harness\/dbos
 edit 's/^(tercet-(console|labs|mini|sdk)\b| +"(labs|libs\/sdk)",).*\n//mg' Cargo.toml {e2e,tools/tercet,tools/harness}/Cargo.toml
 rm scripts/trim.sh .ci/fork
 ${CARGO:-cargo} update --workspace --quiet
+${CARGO:-cargo} fmt --all
 git diff --shortstat
