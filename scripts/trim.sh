@@ -47,7 +47,7 @@ edit 's/--features (console|labs) //g; s/--features console,/--features /; s/ co
 rm -r e2e/library-bench tools/harness/dbos scripts/bench*.sh
 edit 's/^## Benchmarks\n.*?(?=^## )//ms; s/^\t.*(examples\/(trips|market)|library-bench)\/Cargo.toml\n//mg' Makefile
 edit 's/^(#.*\n)*((lab|listings|listings-demo|mini-e2e|trips|market|mistakes|drill|lint-library-bench):.*\n(\t.*\n| .*\n)*)+\n//mg' Makefile
-edit 's/^for package in .*\n//m; s/ +nice .*dbos.*\n//; s/\{tools\/harness\/dbos,(.*?)\}/$1/' scripts/lint.sh
+edit 's/^for package in .*\n//m; s/ +nice .*dbos.*\n//; s/\{tools.harness.dbos,e2e.clients.go\}/e2e\/clients\/go/' scripts/lint.sh
 
 edit 's/^(tercet-(console|labs|mini|sdk)\b| +"(labs|libs\/sdk)",).*\n//mg' Cargo.toml {e2e,tools/tercet,tools/harness}/Cargo.toml
 rm scripts/trim.sh .ci/fork
