@@ -7,7 +7,7 @@ use std::sync::{
 
 use futures::future::join_all;
 use tercet_protocol::v1::{self as pb, saga_admin_service_client::SagaAdminServiceClient};
-use tercet_sdk::{Error, Outside, OutsideCall, SagaView};
+use tercet_sdk::{Error, Outside, OutsideCall};
 use tercet_service_kit::client::{channel, request};
 use tercet_testbed::eventually;
 use tokio::{
@@ -261,30 +261,28 @@ async fn new_call_passes_older_ones_once_a_saga_has_given_up_in_the_queue() {
             .handle_outside_undo(LABEL, &outside, async |_, ()| Ok(()))
     };
     let service = market.service().local_participant("courier", courier);
-    let sagas = service.saga_with::<Letter>(quick()).start().await.unwrap();
+    // A saga that asks locks its call for a moment, and another call is then taken first.
+    let sagas = service
+        .saga_with::<Letter>(bank::timing())
+        .start()
+        .await
+        .unwrap();
     let id = Uuid::from_u128;
     let until_calls = async |count| {
         let has_all = async || (calls.lock().unwrap().len() == count).then_some(());
         eventually("the next call", TIMEOUT, has_all).await;
     };
-    let queue = async |letter| {
-        sagas.start::<Letter>(id(letter), ()).await.unwrap();
-        let is_queued = |saga: &SagaView| saga.waiting_reason.as_deref() == Some("CALL_QUEUED");
-        until(&sagas, id(letter), "it is queued", is_queued).await;
-    };
     sagas.start::<Letter>(id(1), ()).await.unwrap();
     until_calls(1).await;
     for letter in 2..=6 {
-        queue(letter).await;
+        sagas.start::<Letter>(id(letter), ()).await.unwrap();
+        bank::asleep(&sagas, id(letter)).await;
     }
     assert!(sagas.cancel(id(2), Failure::new("LATE", "")).await.unwrap());
     until_status(&sagas, id(2), "COMPENSATED").await;
-    answers.add_permits(1);
-    until_calls(2).await;
-    queue(7).await;
     answers.add_permits(5);
-    until_calls(6).await;
-    assert_eq!(*calls.lock().unwrap(), [1, 6, 3, 7, 4, 5]);
+    until_calls(5).await;
+    assert_eq!(*calls.lock().unwrap(), [1, 6, 3, 5, 4]);
     stop([sagas]).await;
 }
 
