@@ -1,7 +1,7 @@
 //! PostgreSQL and Kafka for one test: those that `POSTGRES_URL` and `KAFKA_BROKERS`
 //! name, or else containers, which are removed when the test ends.
 
-use std::{any::Any, env};
+use std::{any::Any, env, time::Duration};
 
 use anyhow::{Context, Result};
 use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
@@ -15,6 +15,9 @@ use testcontainers_modules::postgres;
 /// testcontainers reads no Docker context, in which Colima and others name their socket.
 const NO_DOCKER: &str = "start Docker; if it runs, export DOCKER_HOST=$(docker context \
     inspect -f '{{.Endpoints.docker.Host}}'); or set POSTGRES_URL and KAFKA_BROKERS";
+
+/// The default of a minute is too short on a busy machine.
+const STARTUP: Duration = Duration::from_mins(5);
 
 pub struct Servers {
     postgres: Url,
@@ -31,6 +34,7 @@ impl Servers {
             url
         } else {
             let image = postgres::Postgres::default().with_tag("17");
+            let image = image.with_startup_timeout(STARTUP);
             let container = image.start().await.context(NO_DOCKER)?;
             // In a dev container, that is not the loopback.
             let host = container.get_host().await?;
@@ -44,6 +48,7 @@ impl Servers {
         } else {
             let image = Kafka::default().with_jvm_image().with_tag("4.3.1");
             let image = image.with_env_var("KAFKA_HEAP_OPTS", "-Xmx256m");
+            let image = image.with_startup_timeout(STARTUP);
             let container = image.start().await.context(NO_DOCKER)?;
             let host = container.get_host().await?;
             let port = container.get_host_port_ipv4(KAFKA_PORT).await?;

@@ -32,8 +32,30 @@ order 60
 … ORDER_STATUS_RUNNING … ORDER_STATUS_CONFIRMED
 ```"#;
 
+const ORDER_BEFORE_THE_GUIDE: &str = r#"
+```sh
+grpcurl -plaintext -d '{"key": "old", "customer": "eve", "product": "mug", "quantity": 1,
+  "card": "pm_card_visa", "wait_seconds": 30}' localhost:7101 shop.Orders/PlaceOrder
+```
+```text
+ORDER_STATUS_CONFIRMED
+```"#;
+/// Its points are taken back only if its event can still be read.
+const CANCEL_OF_THAT_ORDER: &str = r#"
+```sh
+sql() { docker compose exec -T "$1-db" psql -U postgres -Atc "$2" </dev/null; }
+grpcurl -cacert keys/shop/ca.crt -H "authorization: Bearer $(sh token.sh sam staff)" \
+  -d "$(sql order "SELECT json_build_object('id', id) FROM orders WHERE details->>'customer' = 'eve'")" localhost:7101 shop.Orders/CancelOrder
+points() { sql payment "SELECT total FROM points WHERE customer = 'eve'"; }
+for _ in $(seq 60); do [ "$(points)" = 0 ] && break; sleep 1; done
+echo "[$(points) $(docker compose logs processor | grep -c 'card refunded')]"
+```
+```text
+[0 1]
+```"#;
 /// Each half of each alert's expression gets a cause of its own.
-const CAUSES_OF_ALERTS: &str = r#"```sh
+const CAUSES_OF_ALERTS: &str = r#"
+```sh
 alerts() { curl --silent localhost:9090/api/v1/alerts | grep -o '[A-Za-z]*HeldUp","instance":"[a-z]*' | sort | tr -d '"' | xargs; }
 await() { for _ in $(seq 60); do [ "$(alerts)" = "$1" ] && break; sleep 1; done; echo "[$(alerts)]"; }
 sql() { docker compose exec -T "$1-db" psql -U postgres -qc "$2" </dev/null; }
@@ -165,10 +187,13 @@ fn guide_commands_print_the_shown_output() {
     // One at a time, so that a step that fails ends the test.
     for step in guide.split("\n## ").filter(|step| step.contains("```sh")) {
         run_in(copy.path(), step);
+        if step.starts_with("Begin") {
+            run_in(copy.path(), ORDER_BEFORE_THE_GUIDE);
+        }
     }
     killed_order_has_one_trace();
-    run_in(copy.path(), &format!("\n{}", money_moves(4, 1)));
-    run_in(copy.path(), &format!("\n{CAUSES_OF_ALERTS}"));
+    run_in(copy.path(), CANCEL_OF_THAT_ORDER);
+    run_in(copy.path(), CAUSES_OF_ALERTS);
 }
 
 /// A command that counts the card processor's records, with its output.

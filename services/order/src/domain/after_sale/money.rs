@@ -19,6 +19,7 @@ impl Order {
         let Some(original) = &self.original else {
             return self.after_sale.unaccounted_minor();
         };
+        // The whole price, because nothing pays for the replacement then, however the original was paid.
         match &original.after_sale {
             _ if original.state != OrderState::Confirmed => original.total_minor,
             Some(sale) if sale.refunds_all(&units_of(&original.lines)) => original.total_minor,
