@@ -31,7 +31,7 @@ mv libs/sdk/src/participant/rules.rs e2e/interleavings/src/outside/rules.rs
 edit 's|\.\./\.\./\.\./libs/sdk/src/participant/|outside/|' e2e/interleavings/src/sources.rs
 rm -r libs/sdk tools/tercet/template examples/{market,onboarding,trips} docs/guides/{sdk-*,saga-in-your-app.md,fault-test.md}
 drop_modules tools/tercet/{src,tests/it}/new $tests/{market,onboarding,own_database,own_saga,trips} \
-  $tests/{age,connect/exposure,crash_matrix}/sdk $tests/participant_check/own
+  $tests/{connect/exposure,crash_matrix}/sdk $tests/participant_check/own
 edit 's/, new::New//; s/^ *\/\/\/.*\n *New\(New\),\n//m; s/^.*Self::New.*\n//m' tools/tercet/src/any_command.rs
 edit 's/^(#.*\n)?\[\[\w+\]\]\nname = "(template|onboarding)"\n.*\n\n//m' tools/tercet/Cargo.toml e2e/Cargo.toml
 
@@ -39,7 +39,7 @@ edit 's/^(#.*\n)?\[\[\w+\]\]\nname = "(template|onboarding)"\n.*\n\n//m' tools/t
 edit 's/^( *\/\/\/.*\n)? *#\[cfg\(feature = "(console|labs)"\)\]\n.*\n//mg; s/^ *#\[cfg\(not\(feature = "console"\)\)\]\n//mg' \
   tools/tercet/src/*.rs tools/harness/src/{stack,demo/*}.rs
 rm -r tools/console tools/harness/src/demo/{console,playground}.rs docs/operate/console.md
-drop_modules $tests/console/{access,actions,benchmark,drill,onboarding,own_saga,pages,playground,proxy,search,staff}
+drop_modules $tests/age $tests/console/{access,actions,benchmark,drill,onboarding,own_saga,pages,playground,proxy,search,staff}
 edit 's/^(#.*\n)?(console|labs) = .*\n//mg; s/"(console|labs)"(, )?//g' tools/{tercet,harness}/Cargo.toml
 edit 's/^(  #.*\n)*  console:\n(   .*\n)*\n?//m' docker-compose*.yml
 edit 's/--features (console|labs) //g; s/--features console,/--features /; s/ console: http\S*//' Makefile Dockerfile
@@ -49,7 +49,7 @@ edit 's/^## Benchmarks\n.*?(?=^## )//ms; s/^\t.*(examples\/(trips|market)|librar
 edit 's/^(#.*\n)*((lab|listings|listings-demo|mini-e2e|trips|market|mistakes|drill|lint-library-bench):.*\n(\t.*\n| .*\n)*)+\n//mg' Makefile
 edit 's/^for package in .*\n//m; s/ +nice .*dbos.*\n//; s/\{tools.harness.dbos,e2e.clients.go\}/e2e\/clients\/go/' scripts/lint.sh
 
-edit 's/^(tercet-(console|labs|mini|sdk)\b| +"(labs|libs\/sdk)",).*\n//mg' Cargo.toml {e2e,tools/tercet,tools/harness}/Cargo.toml
+edit 's/^(tercet-(console|labs|mini|sdk)\b|minijinja| +"(labs|libs\/sdk)",).*\n//mg' Cargo.toml {e2e,tools/tercet,tools/harness}/Cargo.toml
 rm scripts/trim.sh .ci/fork
 ${CARGO:-cargo} update --workspace --quiet
 ${CARGO:-cargo} fmt --all
