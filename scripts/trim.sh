@@ -32,6 +32,8 @@ edit 's|\.\./\.\./\.\./libs/sdk/src/participant/|outside/|' e2e/interleavings/sr
 rm -r libs/sdk tools/tercet/template examples/{market,onboarding,trips} docs/guides/{sdk-*,saga-in-your-app.md,fault-test.md}
 drop_modules tools/tercet/{src,tests/it}/new $tests/{market,onboarding,own_database,own_saga,trips} \
   $tests/{connect/exposure,crash_matrix}/sdk $tests/participant_check/own
+rm docs/errors/{HANDLER_FAILED,RESULT_UNKNOWN,SAGA_TOO_OLD}.md
+edit 's/^ *"libs.sdk",\n//m' services/order/src/tests/error_pages.rs
 edit 's/, new::New//; s/^ *\/\/\/.*\n *New\(New\),\n//m; s/^.*Self::New.*\n//m' tools/tercet/src/any_command.rs
 edit 's/^(#.*\n)?\[\[\w+\]\]\nname = "(template|onboarding)"\n.*\n\n//m' tools/tercet/Cargo.toml e2e/Cargo.toml
 

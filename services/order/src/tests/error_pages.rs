@@ -9,7 +9,7 @@ use std::{
 use tercet_contracts::command::{STALE_EPOCH, STEP_ALREADY_UNDONE};
 
 /// Where reasons are defined, besides the two in `tercet_contracts::command`.
-const SOURCES: [&str; 5] = [
+const SOURCES: &[&str] = &[
     "services",
     "libs/participant",
     "libs/saga-postgres",
