@@ -12,7 +12,7 @@ use tercet_protocol::v1::{
 };
 use tercet_service_kit::client::{channel, request};
 use tercet_testbed::{eventually, local::free_port};
-use tokio::{sync::mpsc, time::timeout};
+use tokio::{sync::mpsc, task::JoinSet, time::timeout};
 use tonic::{
     Code, Request, Response,
     metadata::AsciiMetadataValue,
@@ -101,7 +101,8 @@ async fn report_without_steps_is_not_sampled() {
     let incoming = TcpIncoming::bind(([127, 0, 0, 1], 0).into()).unwrap();
     let url = format!("http://{}", incoming.local_addr().unwrap());
     let listener = WaitServiceServer::new(Listener(sender));
-    tokio::spawn(Server::builder().serve_with_incoming(listener, incoming));
+    let mut server = JoinSet::new();
+    server.spawn(Server::builder().serve_with_incoming(listener, incoming));
 
     let loans = Service::new(Config::new("loans", lender.0.url(), "")).participant("bank", url);
     let loans = loans.saga::<Transfer<true>>().start().await.unwrap();
