@@ -1,5 +1,9 @@
-//! Reads CSV files and workbooks as people save them, in one pass and with flat memory. A value with two meanings is
-//! refused, with its row, its column and a remedy. `docs/reference/files.md` lists what is accepted.
+//! Reads CSV files, and with the feature `workbooks` also .xlsx. Text that is not Unicode is refused, unless
+//! [`open_as`] is given its encoding. A value with two meanings is read like the file's values that have only one.
+//! If nothing decides it, it is refused, with its row, its column and a remedy.
+//!
+//! CSV is read one row at a time. A workbook is first converted to CSV in temporary files, while its texts and styles
+//! are held in memory. `docs/reference/files.md` lists what is accepted, and the limits.
 //!
 //! [`open`] finds the delimiter and the header. [`Numbers`] and [`Dates`] read the cells of a file in one notation.
 //!
