@@ -29,7 +29,7 @@ edit 's/^# mini .*\n(exclude|BUILD_MINI) = .*\n//m; s/^.*(\(BUILD_MINI\)| mini\/
 # The check of the interleavings compiles one file of the SDK.
 mv libs/sdk/src/participant/rules.rs e2e/interleavings/src/outside/rules.rs
 edit 's|\.\./\.\./\.\./libs/sdk/src/participant/|outside/|' e2e/interleavings/src/sources.rs
-rm -r libs/sdk tools/tercet/template examples/{market,onboarding,trips} docs/guides/{sdk-*,saga-in-your-app.md,fault-test.md}
+rm -r libs/sdk tools/tercet/template examples/{market,onboarding,trips} docs/guides/{sdk-*,saga-in-your-app.md}
 drop_modules tools/tercet/{src,tests/it}/new $tests/{market,onboarding,own_database,own_saga,trips} \
   $tests/{connect/exposure,crash_matrix}/sdk $tests/participant_check/own
 rm docs/errors/{HANDLER_FAILED,RESULT_UNKNOWN,SAGA_TOO_OLD}.md

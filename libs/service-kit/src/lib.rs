@@ -40,10 +40,6 @@ pub mod startup;
 
 pub use owned::{Aborted, owned};
 
-#[cfg(doctest)]
-#[doc = include_str!("../README.md")]
-struct Readme;
-
 /// Background loops, and the check `work`.
 pub mod work {
     pub use tercet_work::{

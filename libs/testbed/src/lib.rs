@@ -38,7 +38,3 @@ pub use eventually::eventually;
 pub use measurements::{SOAK_VARIABLE, print_line, seconds, short_or_long};
 pub use retry::retry_transient;
 pub use until::until;
-
-#[cfg(doctest)]
-#[doc = include_str!("../README.md")]
-struct Readme;

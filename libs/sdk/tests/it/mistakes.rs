@@ -1,4 +1,5 @@
-//! One program with twenty planted mistakes, and the fault that finds each. `docs/guides/fault-test.md` explains them.
+//! One program with twenty planted mistakes, and the fault that finds each. `docs/guides/sdk-steps.md` names those
+//! that it cannot find.
 
 use std::{
     collections::BTreeMap,

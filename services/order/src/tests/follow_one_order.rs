@@ -2,8 +2,7 @@
 
 use std::{fs, path::Path};
 
-/// Twenty for the order, and five for its refund.
-const FILES_MAX: usize = 25;
+const FILES_MAX: usize = 20;
 
 #[test]
 fn guide_names_few_files_and_functions_that_exist() {

@@ -1,4 +1,4 @@
-//! The table of docs/operate/staging.md: each case, in each order of starts, with each kind of Kafka.
+//! Who may use the topics: each case, in each order of starts, with each kind of Kafka.
 
 use super::*;
 
