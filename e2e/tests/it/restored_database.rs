@@ -80,7 +80,9 @@ fn restored_sagas_continue_or_get_stuck_without_double_charges() {
         })
         .await;
         operator(&fixture, &["compensate", &turned_back.order_id]).await;
-        operator(&fixture, &["close", &closed.order_id, "--as", "undone"]).await;
+        let close = format!("saga close {} --as undone --reason lost", closed.order_id);
+        let (exit, text) = fixture.tercet(&close, &[("USER", "ann")]).await;
+        assert!(exit == 0 && text.contains("may move twice"), "{text}");
         for order in &cancelled {
             let ended = fixture.api.ended(&order.order_id).await;
             assert_eq!(ended.state(), State::Cancelled);

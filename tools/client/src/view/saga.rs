@@ -2,6 +2,7 @@
 
 use serde::{Serialize, Serializer};
 use tercet_contracts::saga::v1::{self as pb, saga::Status};
+use tercet_order_model::{Service, saga::StepInfo};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use super::{clock, declare::view, one_line, state, timestamp};
@@ -155,6 +156,15 @@ impl SagaView {
     /// Whether it is one of the shop's.
     pub fn is_of_an_order(&self) -> bool {
         tercet_order_model::saga::kinds().contains(&self.kind.as_str())
+    }
+
+    /// Warns that a close does not stop the outstanding command, if that command moves money.
+    pub fn money_warning(&self) -> Option<&'static str> {
+        let step = StepInfo::find(&self.step).filter(|_| self.is_of_an_order())?;
+        (step.service == Service::Payment).then_some(
+            "A close does not stop payment-service: it finishes what it has accepted, and keeps retrying a refused \
+             refund. So do not move this money in another way, or it may move twice.",
+        )
     }
 
     /// The status, and whether it waits for an operator.

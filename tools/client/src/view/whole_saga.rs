@@ -196,7 +196,7 @@ impl WholeSagaView {
         }
     }
 
-    /// The same as a sentence. `None` if there is no such step.
+    /// Says which steps a close leaves out, and which money may still move. `None` if there is nothing to say.
     pub fn close_warning(&self, end: End) -> Option<String> {
         let command = |name: &String| {
             let has_undo = self.steps().any(|step| step.name == *name && step.has_undo);
@@ -207,7 +207,11 @@ impl WholeSagaView {
             }
         };
         let commands: Vec<_> = self.not_run(end).iter().map(command).collect();
-        (!commands.is_empty()).then(|| format!("These will not run: {}.", commands.join(", ")))
+        let not_run = format!("These will not run: {}.", commands.join(", "));
+        let not_run = (!commands.is_empty()).then_some(not_run.as_str());
+        let sentences = not_run.into_iter().chain(self.saga.money_warning());
+        let warning = sentences.collect::<Vec<_>>().join(" ");
+        (!warning.is_empty()).then_some(warning)
     }
 
     fn step_state(&self, step: &str) -> StepState {
@@ -400,6 +404,20 @@ mod tests {
         assert!(whole.sentence.ends_with("left out by a condition: insure."));
         assert_eq!(whole.step_state("insure").label(), "LEFT_OUT");
         assert_eq!(whole.close_warning(End::Undone), None);
+    }
+
+    #[test]
+    fn close_warns_of_each_outstanding_payment() {
+        for step in tercet_order_model::saga::StepInfo::all() {
+            let mut whole = loan(pb::saga::Status::Running, "", "REFUND_REFUSED");
+            step.name.clone_into(&mut whole.saga.step);
+            assert_eq!(whole.close_warning(End::Done), None, "not of the shop");
+
+            step.saga.clone_into(&mut whole.saga.kind);
+            let warning = whole.close_warning(End::Done).unwrap_or_default();
+            let is_payment = step.service == tercet_order_model::Service::Payment;
+            assert_eq!(warning.contains("twice"), is_payment, "{}", step.name);
+        }
     }
 
     #[test]

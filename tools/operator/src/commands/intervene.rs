@@ -155,6 +155,9 @@ impl Close {
         let close = async |saga_id, wish| remote.close_saga(saga_id, wish, end).await;
         let closed = self.intervention.send(remote, &seen.saga, close).await?;
         screen.one(&closed, ClosedSagaView::draw);
+        if let Some(warning) = seen.saga.money_warning().filter(|_| !asks) {
+            screen.message(&screen.message_style().warn(warning));
+        }
         screen.suggest(&format!("tercet saga show {}", closed.saga.saga_id));
         Ok(())
     }
