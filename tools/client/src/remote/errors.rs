@@ -25,11 +25,12 @@ const RECOVERY_ADVICE: [&str; 3] = [
 
 /// Explains a failed call of `method` of `service` at `url`.
 pub(super) fn explain(service: &str, url: &str, method: &str, status: &Status) -> Failure {
+    // It counts as an outage. But its code is kept, because a participant in another language gives no reason either.
+    let bare_code = Some(status.code()).filter(|code| {
+        *code != Code::Unavailable && status.source().is_none() && ProxyAnswer::may_be(status)
+    });
     let status = &match status.code() {
-        code if code != Code::Unavailable
-            && status.source().is_none()
-            && ProxyAnswer::may_be(status) =>
-        {
+        code if bare_code.is_some() => {
             let answer = format!("{} {}", code_name(code), status.message());
             ProxyAnswer::Other(answer.trim_end().to_owned()).into()
         }
@@ -42,7 +43,7 @@ pub(super) fn explain(service: &str, url: &str, method: &str, status: &Status) -
     let reason = details.error_info().map(|info| info.reason.clone());
     let answer = match &reason {
         Some(reason) => format!("{} {reason}", code_name(status.code())),
-        None => code_name(status.code()).to_owned(),
+        None => code_name(bare_code.unwrap_or(status.code())).to_owned(),
     };
     let exit = exit_for(status.code());
     let mut failure = Failure::new(exit, what(exit, service, status));
@@ -237,6 +238,14 @@ mod tests {
             "order-service did not answer: tcp connect error"
         );
         assert_eq!(failure.advice.len(), 1);
+    }
+
+    #[test]
+    fn bare_unimplemented_is_an_outage_and_keeps_its_code() {
+        let status = Status::unimplemented("Method not found!");
+        let failure = explain("inventory-service", "http://stock", "GetOverview", &status);
+        assert_eq!(failure.exit, Exit::Unreachable);
+        assert!(failure.has_reason("UNIMPLEMENTED"), "{failure:?}");
     }
 
     #[test]
