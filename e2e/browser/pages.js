@@ -72,7 +72,7 @@ async function sagas(me, { hostile, stuck, waiting }, other) {
   await other.inspect("retry-changed", "it has changed since you looked");
 
   await me.press("Close as cancelled");
-  await me.inspect("close", "Money kept\n10.00 EUR", "will not run: the undo of charge-payment", "may move twice", "Settle it first");
+  await me.inspect("close", "Money kept\n10.00 EUR", "will not run: the undo of reserve-stock.", "may move twice");
   await me.confirm("Close the saga", stuck[0]);
   await me.reads(DONE, "FAILED");
   await me.visit("/");

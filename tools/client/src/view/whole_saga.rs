@@ -206,10 +206,13 @@ impl WholeSagaView {
                 name.clone()
             }
         };
-        let commands: Vec<_> = self.not_run(end).iter().map(command).collect();
+        let money = self.saga.money_warning();
+        let is_stopped = |name: &&String| money.is_none() || **name != self.saga.step;
+        let stopped = self.not_run(end).iter().filter(is_stopped);
+        let commands: Vec<_> = stopped.map(command).collect();
         let not_run = format!("These will not run: {}.", commands.join(", "));
         let not_run = (!commands.is_empty()).then_some(not_run.as_str());
-        let sentences = not_run.into_iter().chain(self.saga.money_warning());
+        let sentences = not_run.into_iter().chain(money);
         let warning = sentences.collect::<Vec<_>>().join(" ");
         (!warning.is_empty()).then_some(warning)
     }

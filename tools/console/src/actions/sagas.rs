@@ -170,11 +170,13 @@ async fn close_order<'a>(
         End::Undone => "cancelled",
     };
     let unsettled = format!("Money or stock is not what a {value} order needs. Settle it first.");
+    // What payment-service still retries must not be settled by hand.
+    let must_settle = !is_settled && saga.money_warning().is_none();
     Ok(Plan {
         effect: format!(
             "Ends the saga as FAILED and the order as {value}. No further command is sent. This cannot be undone."
         ),
-        warning: warning([not_run, (!is_settled).then_some(unsettled)]),
+        warning: warning([not_run, must_settle.then_some(unsettled)]),
         confirmation: Some(saga.order_id.clone()),
         command: plan.command.option("as", value),
         ..plan

@@ -291,10 +291,10 @@ async fn find(
 
 /// Only order-service has an API for its dead letters.
 fn suggest_database(mut failure: Failure) -> Failure {
-    if failure.has_reason("UNIMPLEMENTED") {
-        failure.advice = vec![OWN_SERVICE.to_owned()];
-    } else if failure.exit == Exit::Unreachable {
+    if failure.exit == Exit::Unreachable {
         failure.advice.push(OWN_SERVICE.to_owned());
+    } else if failure.has_reason("UNIMPLEMENTED") {
+        failure.advice = vec![OWN_SERVICE.to_owned()];
     }
     failure
 }

@@ -38,7 +38,7 @@ pub struct Intervention {
 pub struct Close {
     #[command(flatten)]
     intervention: Intervention,
-    /// How its steps count. First make that true at the participants
+    /// How its steps count. First make that true at the participants, but pay no refund that payment-service still retries
     #[arg(long = "as", value_enum, value_name = "END")]
     end: CloseAs,
     /// On a terminal, close without asking

@@ -17,7 +17,7 @@ use crate::{
     error::Error,
 };
 
-const NEVER_SKIPPED: &str = "no step of an order can be skipped, because its money and stock must add up: retry the saga, or settle them and close it";
+const NEVER_SKIPPED: &str = "no step of an order can be skipped, because its money and stock must add up: remove the cause that `tercet why` names, and retry the saga";
 
 /// It shows no data, which has what operators do not see of an order, such as its return URL.
 impl admin::Intervene for App {

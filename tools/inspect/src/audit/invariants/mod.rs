@@ -194,7 +194,7 @@ invariants! {
         "its guard was deleted: check with tercet why {command} whether money or stock moved twice, and report a bug";
     COMMANDS_ARE_DECIDED [ORDERS]: commands::decided,
         "when a saga has finished, every command that a participant accepted has its outcome",
-        "start the participant, which finishes it; after a restore, then tercet recover --since TIME";
+        "start the participant, which finishes it; a refused refund is retried, so do not pay it by hand; after a restore, then tercet recover --since TIME";
     TOPICS_HOLD_EVERY_EVENT [KAFKA]: topics::have_every_event as AfterSale, unless topics::incomplete,
         "every published event is on its topic at least once",
         "after a restore, first tercet recover --since TIME; tercet outbox republish publishes it again, with other events that consumers must skip by their ids";

@@ -4,17 +4,32 @@ use tercet_client::{service::Service, stuck, view::one_line};
 use tercet_saga::TIME_IS_UP;
 
 use super::{Cause, Facts, Finding, Live, order_name};
-use crate::why::words::{awaited, due, moment};
+use crate::{
+    records::When,
+    why::words::{awaited, due, moment},
+};
 
 pub(super) fn closed(facts: &Facts) -> Option<Finding> {
     let saga = facts.saga().filter(|saga| saga.was_closed())?;
-    let sentence = format!(
-        "{} was closed by an operator at {}; nothing continues it.",
-        order_name(facts),
-        saga.step
-    );
+    let (order, step) = (order_name(facts), &saga.step);
+    let finding = |rest| {
+        let sentence = format!("{order} was closed by an operator at {step}; {rest}.");
+        Finding::new(Cause::ClosedByPerson, sentence)
+    };
+    // A close stops no command that a participant has accepted.
+    let finding = match facts.payment().and_then(|payment| payment.next_attempt) {
+        Some(next) => finding("payment-service still works on its payment")
+            .next(next_attempt(next))
+            .advise("do not move this money in another way, or it may move twice"),
+        None => finding("its saga sends no further command"),
+    };
     let advice = format!("tercet saga show {} shows who closed it, and why", saga.id);
-    Some(Finding::new(Cause::ClosedByPerson, sentence).advise(advice))
+    Some(finding.advise(advice))
+}
+
+fn next_attempt(next: When) -> String {
+    let next = due(next);
+    format!("payment-service calls the card processor again {next}")
 }
 
 pub(super) fn stuck(facts: &Facts) -> Option<Finding> {
@@ -41,11 +56,7 @@ pub(super) fn stuck(facts: &Facts) -> Option<Finding> {
         finding = finding.because(format!("its log: {detail}"), "order database, saga_log");
     }
     if let Some(next) = facts.payment().and_then(|payment| payment.next_attempt) {
-        let next = format!(
-            "payment-service calls the card processor again {}",
-            due(next)
-        );
-        finding = finding.next(next);
+        finding = finding.next(next_attempt(next));
     }
     if !is_unrunnable {
         finding = finding.next(live.next_action());

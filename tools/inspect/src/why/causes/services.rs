@@ -5,10 +5,11 @@ use std::time::Duration;
 use tercet_client::{service::Service, view::span};
 use tercet_inventory_model::State;
 use tercet_order_model::saga::budgets;
+use tercet_payment_model::Status;
 use tercet_saga::{Timing, Wait};
 
 use super::{Cause, Facts, Finding, Live, order_name, overload};
-use crate::{health::is_timeout, why::words::moment};
+use crate::{health::is_timeout, records::Payment, why::words::moment};
 
 /// Order-service polls its timers four times a second.
 const OVERDUE: Duration = Duration::from_secs(5);
@@ -115,9 +116,14 @@ pub(super) fn reservation_expired(facts: &Facts) -> Option<Finding> {
         .as_ref()
         .filter(|it| it.reason == "HOLD_EXPIRED")
     {
+        // An operator may have closed the saga before the refund, or the refund may have failed since.
+        let money = match facts.payment().and_then(Payment::state) {
+            Some(Status::Refunded) => "; the money was refunded",
+            _ => "",
+        };
         let sentence = format!(
             "{name} is CANCELLED: its reservation expired and its stock was sold to others before it \
-             was paid; the money was refunded."
+             was paid{money}."
         );
         let fact = format!("HOLD_EXPIRED: {}", reason.message);
         return Some(

@@ -55,6 +55,22 @@ fn outcome_under_a_former_prefix_names_its_topic() {
 }
 
 #[test]
+fn refund_of_a_closed_order_is_reported_as_it_is() {
+    for (status, next_attempt) in [("REFUNDING", Some(at(5_000))), ("REFUNDED", None)] {
+        let diagnosis = after(|facts| {
+            cancelled(facts, "HOLD_EXPIRED");
+            saga(facts).status = "FAILED".to_owned();
+            *payment(facts) = fixture::payment(status, 500);
+            payment(facts).next_attempt = next_attempt;
+        });
+        let (text, is_open) = (format!("{diagnosis:?}"), next_attempt.is_some());
+        assert_eq!(diagnosis.cause, Cause::ClosedByPerson);
+        assert_eq!(text.contains("may move twice"), is_open, "{text}");
+        assert_eq!(text.contains("was refunded"), !is_open, "{text}");
+    }
+}
+
+#[test]
 fn every_cause_has_a_row() {
     for cause in Cause::value_variants() {
         assert!(TABLE.iter().any(|(known, _)| known == cause), "{cause:?}");
