@@ -126,7 +126,11 @@ async fn try_every_url(scene: &Scene, is_detached: bool, is_running: bool) {
                 );
             }
             let now = contents(&scene.live, MOVING).await;
-            let changed: Vec<_> = rows.symmetric_difference(&now).collect();
+            // A running shop may still be consuming the events of its last order.
+            let is_consumed =
+                |row: &&String| is_running && row.starts_with("order: inbox_messages");
+            let added = now.difference(&rows).filter(|row| !is_consumed(row));
+            let changed: Vec<_> = rows.difference(&now).chain(added).collect();
             assert!(changed.is_empty(), "{line} with {wrong:?}: {changed:#?}");
             assert_eq!(money(scene, &payments).await, paid, "{line} with {wrong:?}");
             runs += 1;
