@@ -80,7 +80,7 @@ impl Contestants {
             } else {
                 POOL_SIZE
             };
-            config.topic_prefix = prefix.clone();
+            config.topic_prefix.clone_from(&prefix);
             config
         };
         let local =

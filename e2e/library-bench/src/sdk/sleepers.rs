@@ -153,7 +153,7 @@ impl Market {
                     loop {
                         match replica.start::<S>(Uuid::now_v7(), ()).await {
                             Err(error) if error.kind() == ErrorKind::Overloaded => {
-                                sleep(POLL / 10).await
+                                sleep(POLL / 10).await;
                             }
                             started => return started,
                         }
