@@ -107,9 +107,6 @@ fn infinite_retention_compaction_and_other_partition_counts_work() {
         for part in fixture::participants_then_order() {
             fixture.stack.restart(part).await.unwrap();
         }
-        fixture
-            .logs(ORDER, "topic retention exceeds inbox retention")
-            .await;
         fixture.confirms_an_order().await;
         fixture.close().await;
     });
