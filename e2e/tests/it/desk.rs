@@ -84,14 +84,12 @@ fn debt_is_paid_once_whoever_pays_it() {
         let order = with_debt(&fixture).await;
         let refund = format!("payment refund {} 19 --reason debt", order.payment_id);
         fixture.refund_outside(&order, "1900").await;
-        // First before payment-service knows of that refund, and then after it.
-        for refusal in ["ended as REFUSED", "REFUND_BEYOND_DEBT"] {
+        // The first attempt finds that refund, unless a repeated check or a poll has just found it.
+        for is_known in [false, true] {
             let (exit, answer) = run(&fixture, &refund).await;
-            assert!(
-                exit == 4
-                    && (answer[0]["state"] == "REFUSED" || answer.to_string().contains(refusal)),
-                "{answer}"
-            );
+            let is_refused = answer.to_string().contains("REFUND_BEYOND_DEBT")
+                || (!is_known && answer[0]["state"] == "REFUSED");
+            assert!(exit == 4 && is_refused, "{answer}");
         }
         assert!(
             !why(&fixture, &order)
