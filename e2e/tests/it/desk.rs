@@ -3,6 +3,7 @@
 use serde_json::Value;
 use tercet_contracts::order::v1::{Order, order::State};
 use tercet_harness::stack::Part;
+use tercet_testbed::eventually;
 
 use crate::{
     evidence::Story,
@@ -83,14 +84,20 @@ fn debt_is_paid_once_whoever_pays_it() {
         let fixture = Fixture::start("desk-debts", without_webhooks).await;
         let order = with_debt(&fixture).await;
         let refund = format!("payment refund {} 19 --reason debt", order.payment_id);
+        // A check that has woken a pending refund is repeated, and would find the next refund too early.
+        eventually("no check is open", FINISHES_WITHIN, async || {
+            let open = "SELECT count(*) FROM processor_events WHERE next_attempt_at IS NOT NULL";
+            let open = sqlx::query_scalar::<_, i64>(open).fetch_one(&fixture.pools.payment);
+            (open.await.unwrap() == 0).then_some(())
+        })
+        .await;
         fixture.refund_outside(&order, "1900").await;
-        // The first attempt finds that refund, unless a repeated check or a poll has just found it.
-        for is_known in [false, true] {
-            let (exit, answer) = run(&fixture, &refund).await;
-            let is_refused = answer.to_string().contains("REFUND_BEYOND_DEBT")
-                || (!is_known && answer[0]["state"] == "REFUSED");
-            assert!(exit == 4 && is_refused, "{answer}");
-        }
+        // First before payment-service knows of that refund, and then after it.
+        let (exit, answer) = run(&fixture, &refund).await;
+        assert!(exit == 4 && answer[0]["state"] == "REFUSED", "{answer}");
+        let (exit, answer) = run(&fixture, &refund).await;
+        let is_beyond_debt = answer.to_string().contains("REFUND_BEYOND_DEBT");
+        assert!(exit == 4 && is_beyond_debt, "{answer}");
         assert!(
             !why(&fixture, &order)
                 .await
