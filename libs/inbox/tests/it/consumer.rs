@@ -10,8 +10,8 @@ use tercet_testbed::{eventually, kafka};
 use uuid::Uuid;
 
 use crate::support::{
-    Act, Journal, Script, crashed, database, dead_letters, effects, effects_are, options, run,
-    send, send_one, start,
+    Act, Journal, LONG_SESSION, Script, crashed, database, dead_letters, effects, effects_are,
+    effects_come_within_the_session, options, run, send, send_one, start,
 };
 
 const SOON: Duration = Duration::from_mins(1);
@@ -247,11 +247,11 @@ async fn message_that_crashes_the_process_becomes_a_dead_letter_after_its_attemp
 async fn restart_under_the_same_name_continues_immediately() {
     let (database, (topic, group)) = (database().await, topic(3).await);
     let mut long_session = options(&group, &topic, "a");
-    long_session.session_timeout = Duration::from_mins(2);
+    long_session.session_timeout = LONG_SESSION;
     for n in 0..5 {
         let running = start(database.pool(), &Script::default(), long_session.clone());
         send(&topic, &format!("k{n}"), &["x", "y"]).await;
-        effects_are(database.pool(), (n + 1) * 2, 60).await;
+        effects_come_within_the_session(database.pool(), (n + 1) * 2).await;
         running.stop().await;
     }
     let effects = effects(database.pool()).await;

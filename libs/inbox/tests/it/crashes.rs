@@ -9,14 +9,14 @@ use tercet_inbox::{Consumer, ConsumerOptions};
 use tercet_testbed::{eventually, kafka, postgres::TestDatabase};
 use tokio_util::sync::CancellationToken;
 
-use crate::support::{Act, Journal, Script, database, dead_letters, effects, effects_are, send};
+use crate::support::{
+    Act, Journal, LONG_SESSION, Script, database, dead_letters, effects, effects_are,
+    effects_come_within_the_session, send,
+};
 
 /// Payloads with a special behaviour.
 const CRASHES: &str = "crashes while others are in progress";
 const SLOW: [&str; 5] = ["slow 0", "slow 1", "slow 2", "slow 3", "slow 4"];
-
-/// Longer than the test: a consumer that waits for the session timeout fails it.
-const SESSION: Duration = Duration::from_mins(2);
 
 /// Not a test: the process that the tests start and kill.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -80,7 +80,7 @@ impl Member<'_> {
 fn spawn(database: &TestDatabase, topic: &str, group: &str, crash_at: &str) -> Process {
     let member = Member {
         name: "member-1",
-        session: SESSION,
+        session: LONG_SESSION,
         crash_at,
     };
     member.start(database, topic, group)
@@ -121,7 +121,7 @@ async fn restarted_consumer_does_not_wait_for_its_old_session() {
         for n in 0..10 {
             send(&topic, &format!("k{n}"), &[&format!("{round}-{n}")]).await;
         }
-        effects_are(database.pool(), (round + 1) * 10, 60).await;
+        effects_come_within_the_session(database.pool(), (round + 1) * 10).await;
         process.kill();
     }
     let mut found = effects(database.pool()).await;

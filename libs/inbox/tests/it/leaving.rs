@@ -7,16 +7,18 @@ use sqlx::PgPool;
 use tercet_inbox::{Consumer, Health};
 use tercet_testbed::kafka;
 
-use crate::support::{Journal, Running, Script, database, effects_are, options, run, send};
+use crate::support::{
+    Journal, LONG_SESSION, Running, Script, database, effects_come_within_the_session, options,
+    run, send,
+};
 
 const PARTITIONS: i32 = 6;
 /// Enough for every partition.
 const KEYS: usize = 24;
 
-/// Its session is longer than the test.
 async fn join(pool: &PgPool, (topic, group): (&str, &str), name: &str) -> Running {
     let mut options = options(group, topic, name);
-    options.session_timeout = Duration::from_mins(4);
+    options.session_timeout = LONG_SESSION;
     let journal = Journal {
         pool: pool.clone(),
         script: Script::default(),
@@ -42,7 +44,7 @@ async fn partitions_of_leaving_members_move_without_a_session_timeout() {
         for key in 0..KEYS {
             send(&topic, &format!("k{key}"), &["late"]).await;
         }
-        effects_are(pool, (round + 1) * KEYS, 60).await;
+        effects_come_within_the_session(pool, (round + 1) * KEYS).await;
     }
     stays.stop().await;
 }

@@ -137,6 +137,15 @@ pub(crate) async fn effects_are(pool: &PgPool, count: usize, within: u64) -> Vec
     .await
 }
 
+/// A session timeout that a test must not wait for.
+pub(crate) const LONG_SESSION: Duration = Duration::from_mins(4);
+
+/// Fails before a [`LONG_SESSION`] ends, which [`effects_are`] alone would outlast on a busy machine.
+pub(crate) async fn effects_come_within_the_session(pool: &PgPool, count: usize) {
+    let effects = tokio::time::timeout(LONG_SESSION / 2, effects_are(pool, count, 60)).await;
+    effects.expect("no partition waits for a session timeout");
+}
+
 pub(crate) async fn dead_letters(pool: &PgPool) -> Vec<(Vec<u8>, String)> {
     sqlx::query_as("SELECT payload, error FROM dead_letters ORDER BY id")
         .fetch_all(pool)
