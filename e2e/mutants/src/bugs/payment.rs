@@ -4,7 +4,7 @@ use crate::bug::{Bug, Unit};
 
 pub(super) const BUGS: &[Bug] = &[
     Bug {
-        name: "a return pays the debt of a failed refund",
+        name: "an earlier debt lowers what a return counts",
         file: "services/payment/src/domain/after_sale/returns.rs",
         before: "after.count_return(self.share_of(refund));",
         after: "after.count_return((self.share_of(refund) - self.owed_minor).max(0));",

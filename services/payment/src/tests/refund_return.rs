@@ -77,7 +77,9 @@ async fn return_waits_for_another_refund_and_leaves_its_debt() {
     assert_eq!(scene.repeat(&command).await, None);
     scene.step().await;
     assert_eq!(scene.repeat(&command).await, Some(500));
-    assert_eq!(scene.payment().await.owed_minor, 300);
+    let payment = scene.payment().await;
+    assert_eq!((payment.returned_minor, payment.owed_minor), (500, 300));
+    assert_eq!(scene.refunds().await, [300, 500], "the first has failed");
 }
 
 #[tokio::test]
