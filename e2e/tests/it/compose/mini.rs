@@ -87,9 +87,10 @@ fn follow(copy: &Path, heading: &str, more: &str) {
     run_in(copy, &format!("{}\n{more}", section(README, heading)));
 }
 
+/// Runs the commands without this repository's settings for cargo, which a reader's copy does not have.
 fn run_in(copy: &Path, text: &str) {
     let enter = format!(
-        "```sh\ncd '{}'; unset CARGO_TARGET_DIR; export COMPOSE_PROJECT_NAME={PROJECT}\n",
+        "```sh\ncd '{}'; unset CARGO_TARGET_DIR RUST_TEST_THREADS; export COMPOSE_PROJECT_NAME={PROJECT}\n",
         copy.display()
     );
     answers_as_it_shows(&text.replace("```sh\n", &enter));
