@@ -87,7 +87,7 @@ fn follow(copy: &Path, heading: &str, more: &str) {
     run_in(copy, &format!("{}\n{more}", section(README, heading)));
 }
 
-/// Runs the commands without this repository's settings for cargo, which a reader's copy does not have.
+/// Runs the commands as in a reader's copy, which has its own `target` and one test thread for each core.
 fn run_in(copy: &Path, text: &str) {
     let enter = format!(
         "```sh\ncd '{}'; unset CARGO_TARGET_DIR RUST_TEST_THREADS; export COMPOSE_PROJECT_NAME={PROJECT}\n",
