@@ -46,6 +46,13 @@ pub(super) const BUGS: &[Bug] = &[
         test: It("leaving::partitions_of_leaving_members_move_without_a_session_timeout"),
     },
     Bug {
+        name: "a consumer that was killed waits for its old session",
+        file: "libs/inbox/src/consumer/options.rs",
+        before: r#".set("group.instance.id", membership.instance_id)"#,
+        after: "",
+        test: It("crashes::restarted_consumer_does_not_wait_for_its_old_session"),
+    },
+    Bug {
         name: "a partition that waits for its turn counts as stalled",
         file: "libs/inbox/src/consumer/poll.rs",
         before: "stall_detector.record_full(now);",
