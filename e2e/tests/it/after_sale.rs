@@ -8,7 +8,10 @@ use tercet_testbed::eventually;
 
 use crate::{
     evidence::Story,
-    fixture::{self, Fixture, PRICE_MINOR, SOON, after_sale::units_back, checkout, print_line},
+    fixture::{
+        self, FINISHES_WITHIN, Fixture, PRICE_MINOR, SOON, after_sale::units_back, checkout,
+        print_line,
+    },
     recover::scene::{back_up, books, recover, restore, run},
 };
 
@@ -81,6 +84,48 @@ fn exactly_one_of_claim_and_cancel_wins() {
     });
 }
 
+/// Closed, the orders would show refunds that were never sent, or that the card processor then refuses.
+#[test]
+fn refund_cannot_be_closed_during_an_outage_and_ends_after_it() {
+    fixture::run(async {
+        let mut fixture = Fixture::start("unanswered-refund", |options| options).await;
+        let returned = buy(&fixture, "RETURNED", VISA).await;
+        let cancelled = buy(&fixture, "CANCELLED", VISA).await;
+        let refused = buy(&fixture, "REFUSED", "pm_sim_refund_refused").await;
+        fixture.stack.kill9(Part::Payment).await.unwrap();
+        let one = units_back(&returned, 1);
+        fixture.begin_return("one", &one).await.unwrap();
+        for order in [&cancelled, &refused] {
+            fixture.api.cancel(&order.order_id).await.unwrap();
+        }
+        let stuck = "UPDATE sagas SET stuck_reason = 'TIME_IS_UP' WHERE status = 'RUNNING'";
+        let stuck = sqlx::query(stuck).execute(&fixture.pools.order).await;
+        assert_eq!(stuck.unwrap().rows_affected(), 3);
+
+        for (order, end) in [
+            (&returned, "done"),
+            (&cancelled, "undone"),
+            (&refused, "undone"),
+        ] {
+            let close = format!("saga close {} --as {end} --reason outage", order.order_id);
+            let (exit, answer) = run(&fixture, &close).await;
+            let is_explained = answer.to_string().contains("its money may still move");
+            assert!(exit != 0 && is_explained, "{answer}");
+        }
+
+        fixture.stack.restart(Part::Payment).await.unwrap();
+        fixture.all_ended(FINISHES_WITHIN).await;
+        for (order, units) in [(&returned, 1), (&cancelled, 3), (&refused, 0)] {
+            assert_eq!(back(&fixture, order).await, (units * PRICE_MINOR, units));
+            assert_eq!(
+                fixture.sale(order).await.refunded_minor,
+                units * PRICE_MINOR
+            );
+        }
+        fixture.close().await;
+    });
+}
+
 #[test]
 fn cancel_does_not_restock_a_closed_return_again() {
     fixture::run(async {
@@ -88,14 +133,12 @@ fn cancel_does_not_restock_a_closed_return_again() {
         let order = buy(&fixture, "CLOSED", VISA).await;
         fixture.stack.kill9(Part::Inventory).await.unwrap();
         let taken = fixture.begin_return("one", &units_back(&order, 1)).await;
-        let close = format!(
-            "saga close {} --as done --reason restocked",
-            taken.unwrap().return_id
-        );
+        let close = format!("saga close {} --reason restocked", taken.unwrap().return_id);
         eventually("the return is closed", SOON, async || {
             let stuck = "UPDATE sagas SET stuck_reason = 'TIME_IS_UP' WHERE status = 'RUNNING' AND step = 'restock-lines'";
             sqlx::query(stuck).execute(&fixture.pools.order).await.unwrap();
-            (run(&fixture, &close).await.0 == 0).then_some(())
+            assert_ne!(run(&fixture, &format!("{close} --as undone")).await.0, 0);
+            (run(&fixture, &format!("{close} --as done")).await.0 == 0).then_some(())
         })
         .await;
         fixture.stack.restart(Part::Inventory).await.unwrap();

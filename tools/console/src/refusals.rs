@@ -1,8 +1,8 @@
 //! Why the service would refuse an action on a saga, for buttons and previews.
 
-use tercet_client::view::WholeSagaView;
+use tercet_client::{admin::End, view::WholeSagaView};
 use tercet_contracts::saga::v1::saga::Status;
-use tercet_order_model::saga::StepInfo;
+use tercet_order_model::saga::{StepInfo, awaits_payment, is_returning};
 
 pub(crate) fn retry_refusal(whole: &WholeSagaView) -> Option<&'static str> {
     (!whole.saga.is_live()).then_some("The saga is finished.")
@@ -32,6 +32,16 @@ pub(crate) fn skip_refusal(whole: &WholeSagaView) -> Option<&'static str> {
 pub(crate) fn close_refusal(whole: &WholeSagaView) -> Option<&'static str> {
     let is_not_stuck = whole.saga.stuck_reason.is_empty();
     change_refusal(whole).or(is_not_stuck.then_some("The saga is not stuck, and may still finish."))
+}
+
+pub(crate) fn close_order_refusal(whole: &WholeSagaView, end: End) -> Option<&'static str> {
+    let saga = &whole.saga;
+    let undoes_a_return = is_returning(&saga.kind) && end == End::Undone;
+    close_refusal(whole)
+        .or(awaits_payment(&saga.step, &saga.stuck_reason).then_some(
+            "Its money may still move. The saga continues when payment-service has answered.",
+        ))
+        .or(undoes_a_return.then_some("A return can only be closed as done."))
 }
 
 /// Not for an order, which has its own rules for closing.

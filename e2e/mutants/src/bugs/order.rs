@@ -125,6 +125,13 @@ pub(super) const BUGS: &[Bug] = &[
         test: Unit("saga::place::tests::cancel_during_an_unknown_charge_voids_or_refunds_it"),
     },
     Bug {
+        name: "a saga is closed while its money may still move",
+        file: "services/order/src/app/back_office/sagas/intervene.rs",
+        before: "saga.stuck_reason.as_deref().unwrap_or_default()",
+        after: r#""""#,
+        test: Unit("tests::intervene::stuck_saga_is_closed_with_its_order_confirmed_or_cancelled"),
+    },
+    Bug {
         name: "a delayed refund counts as done",
         file: "services/order/src/saga/reply.rs",
         before: "Self::Waiting { reason } => Verdict::Info(Notice::Waiting(reason.clone())),",

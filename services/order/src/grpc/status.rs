@@ -200,7 +200,9 @@ fn order_not_found(id: OrderId, why: &str) -> Problem {
 fn saga_problem(error: SagaError) -> Problem {
     let (id, why) = match error {
         SagaError::NotFound(id) => (id, Why::NotFound),
-        SagaError::OnlyCancelled(id) => (id, Why::State),
+        SagaError::OnlyCancelled(id) | SagaError::OnlyDone(id) | SagaError::AwaitsPayment(id) => {
+            (id, Why::State)
+        }
         SagaError::Unrunnable(id) => (id, Why::Unrunnable),
         SagaError::Refused { saga_id, refusal } => (saga_id, Why::Refused(refusal)),
     };

@@ -162,7 +162,7 @@ async fn stuck_cancel_can_only_be_closed_with_its_order_cancelled() {
             .await;
         Some(Wish {
             actor: "ann".to_owned(),
-            reason: "the processor is bankrupt".to_owned(),
+            reason: "refunded by hand".to_owned(),
             expected_version: found.unwrap().into_inner().saga.unwrap().version,
         })
     };
@@ -173,7 +173,7 @@ async fn stuck_cancel_can_only_be_closed_with_its_order_cancelled() {
     let refused = error(sagas.clone().turn_back_saga(request).await);
     assert_eq!(refused.reason, "SAGA_PAST_PIVOT");
 
-    let stuck = "UPDATE sagas SET stuck_reason = 'NO_ACK' WHERE kind = 'cancel-order'";
+    let stuck = "UPDATE sagas SET stuck_reason = 'COMMAND_REJECTED' WHERE kind = 'cancel-order'";
     sqlx::query(stuck)
         .execute(fixture.database.pool())
         .await

@@ -121,16 +121,20 @@ async fn stuck_saga_is_closed_with_its_order_confirmed_or_cancelled() {
         };
         let mut sagas = fixture.service.sagas.clone();
         let early = error(sagas.close_saga(request.clone()).await);
-        let error = (early.code, &*early.reason);
-        assert_eq!(error, (Code::FailedPrecondition, "SAGA_STATE"));
+        let early = (early.code, &*early.reason);
+        assert_eq!(early, (Code::FailedPrecondition, "SAGA_STATE"));
 
-        let stuck = "UPDATE sagas SET stuck_reason = 'RESTORED'";
-        sqlx::query(stuck)
-            .execute(fixture.database.pool())
-            .await
-            .unwrap();
-        request.wish = fixture.wish(&order.saga_id).await;
-        let closed = sagas.close_saga(request).await.unwrap().into_inner();
+        let mut close_when_stuck = async |reason: &str| {
+            let stuck = sqlx::query("UPDATE sagas SET stuck_reason = $1").bind(reason);
+            stuck.execute(fixture.database.pool()).await.unwrap();
+            request.wish = fixture.wish(&order.saga_id).await;
+            sagas.close_saga(request.clone()).await
+        };
+        // The charge may still succeed or fail, so neither end would be known to be true.
+        for reason in ["TIME_IS_UP", "NO_ACK"] {
+            assert_eq!(error(close_when_stuck(reason).await).reason, "SAGA_STATE");
+        }
+        let closed = close_when_stuck("RESTORED").await.unwrap().into_inner();
         assert_eq!(closed.saga.unwrap().status(), pb::saga::Status::Failed);
         assert_eq!(fixture.service.get(&order.order_id).await.state(), state);
         assert_eq!(fixture.events(&order).await, ["OrderPlaced", event]);

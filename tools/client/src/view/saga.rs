@@ -162,8 +162,8 @@ impl SagaView {
     pub fn money_warning(&self) -> Option<&'static str> {
         let step = StepInfo::find(&self.step).filter(|_| self.is_of_an_order())?;
         (step.service == Service::Payment).then_some(
-            "A close does not stop payment-service: it finishes what it has accepted, and keeps retrying a refused \
-             refund. So do not move this money in another way, or it may move twice.",
+            "A close does not stop a command that payment-service has accepted, so money that you move by hand may \
+             move twice. After the close, `tercet why ORDER` says whether payment-service still works on it.",
         )
     }
 

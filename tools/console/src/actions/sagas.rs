@@ -17,7 +17,8 @@ use crate::{
     command::Command,
     pages::{optional, orders, payments},
     refusals::{
-        close_as_undone_refusal, close_refusal, compensate_refusal, retry_refusal, skip_refusal,
+        close_as_undone_refusal, close_order_refusal, close_refusal, compensate_refusal,
+        retry_refusal, skip_refusal,
     },
 };
 
@@ -119,18 +120,19 @@ pub(super) async fn close<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
         "saga close",
         call,
     );
-    plan.refusal = close_refusal(&whole);
-    let not_run = whole.close_warning(end);
     let (saga, is_order) = (&whole.saga, form.visit.is_order(&whole.saga));
+    plan.refusal = match end {
+        _ if is_order => close_order_refusal(&whole, end),
+        End::Done => close_refusal(&whole),
+        End::Undone => close_as_undone_refusal(&whole),
+    };
+    let not_run = whole.close_warning(end);
     if is_order && !tercet_order_model::saga::is_returning(&saga.kind) {
         return close_order(form, saga, end, not_run, plan).await;
     }
-    // A return can only be closed as done.
-    let end = if is_order || end == End::Done {
-        "done"
-    } else {
-        plan.refusal = close_as_undone_refusal(&whole);
-        "undone"
+    let end = match end {
+        End::Done => "done",
+        End::Undone => "undone",
     };
     let check = format!("First make sure at its participants that the steps are {end}.");
     Ok(Plan {

@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use tercet_saga::{Class, Direction};
+use tercet_saga::{Class, Direction, NO_ACK, TIME_IS_UP};
 
 use super::{
     kind::{KINDS, Price},
@@ -91,6 +91,13 @@ pub fn is_placing(kind: &str) -> bool {
 /// Whether sagas of this kind take a part of an order back. They leave it CONFIRMED.
 pub fn is_returning(kind: &str) -> bool {
     kind.starts_with("return-")
+}
+
+/// Whether a stuck saga lacks only payment-service's answer. Such a saga cannot be closed: nobody knows whether its
+/// money will move, and it continues when the answer comes.
+pub fn awaits_payment(step: &str, stuck_reason: &str) -> bool {
+    matches!(stuck_reason, NO_ACK | TIME_IS_UP)
+        && StepInfo::find(step).is_some_and(|step| step.service == Service::Payment)
 }
 
 /// [`Wording::stage`], also for an unknown step.

@@ -1,7 +1,10 @@
 //! Operators' actions on a saga: retry, compensate, close. Each intervention is stored with actor and
 //! reason.
 
-use tercet_order_model::pause;
+use tercet_order_model::{
+    pause,
+    saga::{awaits_payment, is_placing, is_returning},
+};
 use tercet_saga::{EndState, Failure};
 use tercet_saga_postgres::{
     Action, Error as EngineError, Intervention,
@@ -44,13 +47,6 @@ impl App {
     pub(crate) async fn intervene(&self, request: Intervene) -> Result<SagaView, Error> {
         let saga_id = request.saga_id;
         let saga = self.find_saga(saga_id).await?;
-        let is_cancel = !tercet_order_model::saga::is_placing(&saga.kind);
-        // A return is closed as done, and leaves its order as it is.
-        let is_return = tercet_order_model::saga::is_returning(&saga.kind);
-        let undoes = !is_return && (is_cancel || saga.direction == "BACKWARD");
-        if undoes && request.operation == Operation::Close(OrderEnd::Confirmed) {
-            return Err(SagaError::OnlyCancelled(saga_id).into());
-        }
         let intervention = Intervention {
             saga_id,
             expected_version: request.expected_version,
@@ -60,10 +56,7 @@ impl App {
                 Operation::Retry => Action::Retry,
                 Operation::TurnBack => Action::TurnBack(failure()),
                 Operation::Close(end) => Action::Close {
-                    end: match end {
-                        OrderEnd::Cancelled if !is_cancel => EndState::Undone,
-                        OrderEnd::Confirmed | OrderEnd::Cancelled => EndState::Done,
-                    },
+                    end: end_of_steps(&saga, end)?,
                     failure: failure(),
                 },
             },
@@ -104,6 +97,25 @@ impl App {
             Ok(saga.ok_or(SagaError::NotFound(saga_id))?)
         })
         .await
+    }
+}
+
+/// How the saga's steps count if it is closed with this end, or why it cannot be.
+fn end_of_steps(saga: &SagaView, end: OrderEnd) -> Result<EndState, SagaError> {
+    let id = saga.saga_id;
+    if awaits_payment(&saga.step, saga.stuck_reason.as_deref().unwrap_or_default()) {
+        return Err(SagaError::AwaitsPayment(id));
+    }
+    let (places, returns) = (is_placing(&saga.kind), is_returning(&saga.kind));
+    match end {
+        // A return leaves its order confirmed.
+        OrderEnd::Confirmed if returns || (places && saga.direction != "BACKWARD") => {
+            Ok(EndState::Done)
+        }
+        OrderEnd::Confirmed => Err(SagaError::OnlyCancelled(id)),
+        OrderEnd::Cancelled if returns => Err(SagaError::OnlyDone(id)),
+        OrderEnd::Cancelled if places => Ok(EndState::Undone),
+        OrderEnd::Cancelled => Ok(EndState::Done),
     }
 }
 
