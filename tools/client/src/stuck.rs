@@ -204,11 +204,8 @@ impl<'a> Stuck<'a> {
                 "if it began with a deployment or a rollback, undo that; otherwise repair the row {id} of the table \
                  sagas: its log says what is wrong; then it continues, immediately with {retry}"
             ),
-            (NO_ACK | TIME_IS_UP, None) => format!(
-                "find out why {program} fails or does not answer; then it continues, immediately with {retry}"
-            ),
             (NO_ACK | TIME_IS_UP, _) => format!(
-                "find out why {program} does not answer; then it continues, immediately with {retry}"
+                "find out why {program} fails or does not answer; then it continues, immediately with {retry}"
             ),
             (COMMAND_REJECTED, _) => {
                 format!(

@@ -1,27 +1,47 @@
 //! Sagas that wait for an operator, or that an operator closed.
 
-use tercet_client::{service::Service, stuck, view::one_line};
+use tercet_client::{
+    service::Service,
+    stuck,
+    view::{money, one_line},
+};
+use tercet_order_model::OrderState;
 use tercet_saga::TIME_IS_UP;
 
-use super::{Cause, Facts, Finding, Live, order_name};
+use super::{Cause, Facts, Finding, Live, debts, order_name};
 use crate::{
-    records::When,
+    records::{Order, Payment, When},
     why::words::{awaited, due, moment},
 };
 
+/// A debt comes first, because its advice is what the operator needs.
 pub(super) fn closed(facts: &Facts) -> Option<Finding> {
     let saga = facts.saga().filter(|saga| saga.was_closed())?;
-    let (order, step) = (order_name(facts), &saga.step);
-    let finding = |rest| {
-        let sentence = format!("{order} was closed by an operator at {step}; {rest}.");
+    if debts::owed(facts).is_some() {
+        return None;
+    }
+    let finding = |rest: &str| {
+        let sentence = format!("{} was closed by an operator; {rest}.", order_name(facts));
         Finding::new(Cause::ClosedByPerson, sentence)
     };
-    // A close stops no command that a participant has accepted.
-    let finding = match facts.payment().and_then(|payment| payment.next_attempt) {
-        Some(next) => finding("payment-service still works on its payment")
+    let is_cancelled = facts.order().and_then(Order::state) == Some(OrderState::Cancelled);
+    let kept = |payment: &Payment| payment.shortfall_minor(payment.captured_minor);
+    let finding = match facts
+        .payment()
+        .map(|payment| (payment, payment.next_attempt))
+    {
+        // A close stops no command that a participant has accepted.
+        Some((_, Some(next))) => finding("payment-service still works on its payment")
             .next(next_attempt(next))
             .advise("do not move this money in another way, or it may move twice"),
-        None => finding("its saga sends no further command"),
+        Some((payment, None)) if is_cancelled && kept(payment) > 0 => {
+            let (id, kept) = (payment.id, money(kept(payment), &payment.currency));
+            let amount = kept.split(' ').next().unwrap_or_default();
+            finding(&format!("it is CANCELLED, and nothing refunds its {kept}")).advise(format!(
+                "unless the customer was paid in another way: tercet payment refund {id} {amount} --reason WHY"
+            ))
+        }
+        _ => finding("its saga sends no further command"),
     };
     let advice = format!("tercet saga show {} shows who closed it, and why", saga.id);
     Some(finding.advise(advice))

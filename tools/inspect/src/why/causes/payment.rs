@@ -6,6 +6,7 @@ use tercet_client::{
     service::Service,
     view::{money, span},
 };
+use tercet_order_model::saga::steps::REFUND_RETURN;
 use tercet_payment_model::{
     CallFailure, GATEWAY_CHECK, Operation, PartialRefundState, Permission, Status,
 };
@@ -93,9 +94,15 @@ pub(super) fn open(facts: &Facts) -> Option<Finding> {
         }
         (None, Ok(())) => return None,
     };
-    let amount = refund.map_or(payment.amount_minor, |refund| refund.amount_minor);
-    let (order, amount) = (order_name(facts), money(amount, &payment.currency));
-    let sentence = format!("{order} {waits} of {amount}{since}, and {why}.");
+    let of = |minor: i64| format!(" of {}", money(minor, &payment.currency));
+    let amount = match (refund, live) {
+        (Some(refund), _) => of(refund.amount_minor),
+        // These rows lack the amount of a return, and of a cancel after a refund.
+        (_, Some(live)) if live.saga.step == REFUND_RETURN => String::new(),
+        _ if payment.balance().remaining() < payment.captured_minor => String::new(),
+        _ => of(payment.amount_minor),
+    };
+    let sentence = format!("{} {waits}{amount}{since}, and {why}.", order_name(facts));
     let finding = explain(Finding::new(cause, sentence), payment, failed);
     Some(match live {
         Some(live) => finding.next(live.timeout()),

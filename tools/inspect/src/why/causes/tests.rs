@@ -71,6 +71,44 @@ fn refund_of_a_closed_order_is_reported_as_it_is() {
 }
 
 #[test]
+fn money_that_a_cancelled_order_has_kept_comes_with_its_refund() {
+    for (status, owed_minor, cause) in [
+        ("FAILED", 0, Cause::ClosedByPerson),
+        ("FAILED", 300, Cause::RefundFailed),
+        ("COMPENSATED", 300, Cause::RefundFailed),
+    ] {
+        let diagnosis = after(|facts| {
+            cancelled(facts, "HOLD_EXPIRED");
+            saga(facts).status = status.to_owned();
+            *payment(facts) = fixture::payment("CHARGED", 500);
+            (payment(facts).refunded_minor, payment(facts).owed_minor) = (200, owed_minor);
+        });
+        assert_eq!(diagnosis.cause, cause);
+        let refund = format!("tercet payment refund {} 3.00 ", fixture::PAYMENT);
+        assert!(diagnosis.advice[0].contains(&refund), "{diagnosis:#?}");
+    }
+}
+
+#[test]
+fn refund_of_a_part_is_not_named_with_the_whole_amount() {
+    for (step, refunded_minor, is_whole) in [
+        ("refund-payment", 0, true),
+        ("refund-payment", 200, false),
+        ("refund-return", 0, false),
+    ] {
+        let diagnosis = after(|facts| {
+            saga(facts).step = step.to_owned();
+            *payment(facts) = fixture::payment("REFUNDING", 500);
+            payment(facts).refunded_minor = refunded_minor;
+            facts.parts.gateway = Err("connection refused".to_owned());
+        });
+        assert_eq!(diagnosis.cause, Cause::GatewayDown);
+        let sentence = &diagnosis.sentence;
+        assert_eq!(sentence.contains("5.00 EUR"), is_whole, "{sentence}");
+    }
+}
+
+#[test]
 fn every_cause_has_a_row() {
     for cause in Cause::value_variants() {
         assert!(TABLE.iter().any(|(known, _)| known == cause), "{cause:?}");
