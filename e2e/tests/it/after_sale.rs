@@ -109,7 +109,7 @@ fn refund_cannot_be_closed_during_an_outage_and_ends_after_it() {
         ] {
             let close = format!("saga close {} --as {end} --reason outage", order.order_id);
             let (exit, answer) = run(&fixture, &close).await;
-            let is_explained = answer.to_string().contains("its money may still move");
+            let is_explained = answer.to_string().contains("money or stock may still move");
             assert!(exit != 0 && is_explained, "{answer}");
         }
 
@@ -134,13 +134,21 @@ fn cancel_does_not_restock_a_closed_return_again() {
         fixture.stack.kill9(Part::Inventory).await.unwrap();
         let taken = fixture.begin_return("one", &units_back(&order, 1)).await;
         let close = format!("saga close {} --reason restocked", taken.unwrap().return_id);
-        eventually("the return is closed", SOON, async || {
-            let stuck = "UPDATE sagas SET stuck_reason = 'TIME_IS_UP' WHERE status = 'RUNNING' AND step = 'restock-lines'";
-            sqlx::query(stuck).execute(&fixture.pools.order).await.unwrap();
-            assert_ne!(run(&fixture, &format!("{close} --as undone")).await.0, 0);
-            (run(&fixture, &format!("{close} --as done")).await.0 == 0).then_some(())
-        })
-        .await;
+        for (reason, end, is_closed) in [
+            ("TIME_IS_UP", "done", false),
+            ("COMMAND_REJECTED", "undone", false),
+            ("COMMAND_REJECTED", "done", true),
+        ] {
+            eventually("the return is stuck", SOON, async || {
+                let stuck = "UPDATE sagas SET stuck_reason = $1 WHERE status = 'RUNNING' AND step = 'restock-lines'";
+                let stuck = sqlx::query(stuck).bind(reason).execute(&fixture.pools.order).await;
+                (stuck.unwrap().rows_affected() == 1).then_some(())
+            })
+            .await;
+            let (exit, answer) = run(&fixture, &format!("{close} --as {end}")).await;
+            let is_refused = answer.to_string().contains("SAGA_STATE");
+            assert_eq!((exit == 0, is_refused), (is_closed, !is_closed), "{answer}");
+        }
         fixture.stack.restart(Part::Inventory).await.unwrap();
         fixture.api.adjust("CLOSED", 1).await;
 

@@ -81,9 +81,9 @@ pub(crate) enum SagaError {
     #[error("saga {0} takes goods back, and a close completes that return: close it as done")]
     OnlyDone(Uuid),
     #[error(
-        "saga {0} cannot be closed before payment-service has answered, because its money may still move: remove the cause that `tercet why {0}` names, and it continues"
+        "saga {0} cannot be closed before its participant has answered, because money or stock may still move: remove the cause that `tercet why {0}` names, and it continues"
     )]
-    AwaitsPayment(Uuid),
+    AwaitsAnswer(Uuid),
     /// Its row is corrupt, or was written by a definition version that this program does not have.
     #[error("saga {0} cannot be run by this program: see the last entry of its timeline")]
     Unrunnable(Uuid),

@@ -2,7 +2,7 @@
 
 use tercet_client::{admin::End, view::WholeSagaView};
 use tercet_contracts::saga::v1::saga::Status;
-use tercet_order_model::saga::{StepInfo, awaits_payment, is_returning};
+use tercet_order_model::saga::{StepInfo, awaits_answer, is_returning};
 
 pub(crate) fn retry_refusal(whole: &WholeSagaView) -> Option<&'static str> {
     (!whole.saga.is_live()).then_some("The saga is finished.")
@@ -38,8 +38,8 @@ pub(crate) fn close_order_refusal(whole: &WholeSagaView, end: End) -> Option<&'s
     let saga = &whole.saga;
     let undoes_a_return = is_returning(&saga.kind) && end == End::Undone;
     close_refusal(whole)
-        .or(awaits_payment(&saga.step, &saga.stuck_reason).then_some(
-            "Its money may still move. The saga continues when payment-service has answered.",
+        .or(awaits_answer(&saga.stuck_reason).then_some(
+            "Money or stock may still move. The saga continues when its participant has answered.",
         ))
         .or(undoes_a_return.then_some("A return can only be closed as done."))
 }

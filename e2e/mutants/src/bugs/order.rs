@@ -127,8 +127,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a saga is closed while its money may still move",
         file: "services/order/src/app/back_office/sagas/intervene.rs",
-        before: "saga.stuck_reason.as_deref().unwrap_or_default()",
-        after: r#""""#,
+        before: ".is_some_and(awaits_answer)",
+        after: ".is_some_and(|reason| awaits_answer(reason) && reason.is_empty())",
         test: Unit("tests::intervene::stuck_saga_is_closed_with_its_order_confirmed_or_cancelled"),
     },
     Bug {

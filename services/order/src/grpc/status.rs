@@ -200,7 +200,7 @@ fn order_not_found(id: OrderId, why: &str) -> Problem {
 fn saga_problem(error: SagaError) -> Problem {
     let (id, why) = match error {
         SagaError::NotFound(id) => (id, Why::NotFound),
-        SagaError::OnlyCancelled(id) | SagaError::OnlyDone(id) | SagaError::AwaitsPayment(id) => {
+        SagaError::OnlyCancelled(id) | SagaError::OnlyDone(id) | SagaError::AwaitsAnswer(id) => {
             (id, Why::State)
         }
         SagaError::Unrunnable(id) => (id, Why::Unrunnable),

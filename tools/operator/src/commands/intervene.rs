@@ -51,7 +51,7 @@ enum CloseAs {
     /// Every step is done. An order is confirmed: paid, and its stock is sold
     #[value(alias = "confirmed")]
     Done,
-    /// Every step is undone; refused after the pivot. An order is cancelled: nothing is reserved, no money kept
+    /// Every step is undone; refused after the pivot, and for a return. An order is cancelled: nothing is reserved, no money kept. Also for a stuck cancel
     #[value(alias = "cancelled")]
     Undone,
 }

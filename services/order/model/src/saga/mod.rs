@@ -5,7 +5,7 @@ pub mod kind;
 mod step_info;
 pub mod steps;
 
-pub use step_info::{StepInfo, awaited, awaits_payment, is_placing, is_returning, kinds, stage};
+pub use step_info::{StepInfo, awaited, awaits_answer, is_placing, is_returning, kinds, stage};
 pub use steps::Wording;
 pub use tercet_saga::{Class, Direction};
 

@@ -93,11 +93,10 @@ pub fn is_returning(kind: &str) -> bool {
     kind.starts_with("return-")
 }
 
-/// Whether a stuck saga lacks only payment-service's answer. Such a saga cannot be closed: nobody knows whether its
-/// money will move, and it continues when the answer comes.
-pub fn awaits_payment(step: &str, stuck_reason: &str) -> bool {
+/// Whether a saga that is stuck for this reason lacks only an answer. An order's saga cannot be closed then: nobody
+/// knows whether its money or stock will move, and it continues when the answer comes.
+pub fn awaits_answer(stuck_reason: &str) -> bool {
     matches!(stuck_reason, NO_ACK | TIME_IS_UP)
-        && StepInfo::find(step).is_some_and(|step| step.service == Service::Payment)
 }
 
 /// [`Wording::stage`], also for an unknown step.

@@ -3,7 +3,7 @@
 
 use tercet_order_model::{
     pause,
-    saga::{awaits_payment, is_placing, is_returning},
+    saga::{awaits_answer, is_placing, is_returning},
 };
 use tercet_saga::{EndState, Failure};
 use tercet_saga_postgres::{
@@ -103,8 +103,8 @@ impl App {
 /// How the saga's steps count if it is closed with this end, or why it cannot be.
 fn end_of_steps(saga: &SagaView, end: OrderEnd) -> Result<EndState, SagaError> {
     let id = saga.saga_id;
-    if awaits_payment(&saga.step, saga.stuck_reason.as_deref().unwrap_or_default()) {
-        return Err(SagaError::AwaitsPayment(id));
+    if saga.stuck_reason.as_deref().is_some_and(awaits_answer) {
+        return Err(SagaError::AwaitsAnswer(id));
     }
     let (places, returns) = (is_placing(&saga.kind), is_returning(&saga.kind));
     match end {
