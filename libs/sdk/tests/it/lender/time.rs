@@ -75,12 +75,12 @@ impl Saga for Burst {
         vec![
             FILE.with(|()| String::new())
                 .nothing_to_undo()
-                .budget(Duration::from_secs(8)),
+                .budget(Duration::from_secs(24)),
         ]
     }
 
     fn budget_before_pivot() -> Option<Duration> {
-        Some(Duration::from_secs(9))
+        Some(Duration::from_secs(25))
     }
 }
 
@@ -104,8 +104,9 @@ async fn queue_of_calls_spends_no_budget_on_both_transports() {
     );
     let whole = one.release::<Burst>(slow).start().await.unwrap();
     let [loans, remote] = lender.split::<Burst>(&other, slow).await;
+    // Each queue takes 28 s, which is longer than both budgets.
     let burst = [&whole, &loans]
-        .repeat(6)
+        .repeat(14)
         .into_iter()
         .map(async |it| report(it, it.start::<Burst>(Uuid::now_v7(), ()).await.unwrap()).await);
     for report in join_all(burst).await {
