@@ -84,6 +84,38 @@ fn exactly_one_of_claim_and_cancel_wins() {
     });
 }
 
+#[test]
+fn why_names_the_refund_that_a_closed_return_lacks() {
+    fixture::run(async {
+        let mut fixture = Fixture::start("unpaid-return", |options| options).await;
+        let order = buy(&fixture, "UNPAID", VISA).await;
+        fixture.stack.kill9(Part::Payment).await.unwrap();
+        let one = units_back(&order, 1);
+        fixture.begin_return("one", &one).await.unwrap();
+        let stuck = "UPDATE sagas SET stuck_reason = 'COMMAND_REJECTED' WHERE status = 'RUNNING'";
+        sqlx::query(stuck)
+            .execute(&fixture.pools.order)
+            .await
+            .unwrap();
+        let close = format!("saga close {} --as done --reason rejected", order.order_id);
+        assert_eq!(run(&fixture, &close).await.0, 0);
+        fixture.stack.restart(Part::Payment).await.unwrap();
+
+        let why = async || {
+            run(&fixture, &format!("why {}", order.order_id))
+                .await
+                .1
+                .to_string()
+        };
+        let refund = format!("payment refund {} 10.00 --reason WHY", order.payment_id);
+        assert!(why().await.contains(&refund));
+        assert_eq!(run(&fixture, &refund).await.0, 0);
+        assert_eq!(back(&fixture, &order).await.0, PRICE_MINOR);
+        assert!(!why().await.contains("payment refund"));
+        fixture.remove().await;
+    });
+}
+
 /// Closed, the orders would show refunds that were never sent, or that the card processor then refuses.
 #[test]
 fn refund_cannot_be_closed_during_an_outage_and_ends_after_it() {

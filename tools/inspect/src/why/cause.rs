@@ -14,8 +14,6 @@ pub enum Cause {
     UnknownId,
     /// A database that has a part of the answer does not answer, or does not commit.
     DatabaseDown,
-    /// An operator closed the saga.
-    ClosedByPerson,
     /// The saga is STUCK at an undo.
     StuckUndo,
     /// The saga is STUCK at a step.
@@ -60,6 +58,8 @@ pub enum Cause {
     DebtUnclear,
     /// The customer has got back more than they have paid.
     Overpaid,
+    /// An operator closed the saga.
+    ClosedByPerson,
     /// Finished: paid, and its stock is sold.
     Confirmed,
     /// Finished without stock and without money.

@@ -20,6 +20,8 @@ pub struct Facts {
     pub found: Option<Ids>,
     pub databases: PerService<Result<Rows, Missing>>,
     pub parts: Parts,
+    /// What the order's completed returns are worth.
+    pub returned_minor: i64,
 }
 
 /// Why the rows of a database are missing.

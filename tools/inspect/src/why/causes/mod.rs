@@ -43,7 +43,6 @@ const RULES: [fn(&Facts) -> Option<Finding>; 19] = [
     databases::open_lock,
     databases::unknown_id,
     databases::down,
-    operators::closed,
     operators::stuck,
     services::orchestrator_down,
     events::awaited_outcome,
@@ -57,6 +56,7 @@ const RULES: [fn(&Facts) -> Option<Finding>; 19] = [
     debts::disputed,
     debts::unclear,
     debts::overpaid,
+    operators::closed,
     events::unpublished,
     normal::state,
 ];

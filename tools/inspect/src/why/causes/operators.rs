@@ -8,43 +8,45 @@ use tercet_client::{
 use tercet_order_model::OrderState;
 use tercet_saga::TIME_IS_UP;
 
-use super::{Cause, Facts, Finding, Live, debts, order_name};
+use super::{Cause, Facts, Finding, Live, order_name};
 use crate::{
     records::{Order, Payment, When},
     why::words::{awaited, due, moment},
 };
 
-/// A debt comes first, because its advice is what the operator needs.
 pub(super) fn closed(facts: &Facts) -> Option<Finding> {
     let saga = facts.saga().filter(|saga| saga.was_closed())?;
-    if debts::owed(facts).is_some() {
-        return None;
-    }
     let finding = |rest: &str| {
-        let sentence = format!("{} was closed by an operator; {rest}.", order_name(facts));
-        Finding::new(Cause::ClosedByPerson, sentence)
+        let sentence = format!(
+            "{} has a saga that an operator closed; {rest}.",
+            order_name(facts)
+        );
+        let advice = format!("tercet saga show {} shows who closed it, and why", saga.id);
+        Finding::new(Cause::ClosedByPerson, sentence).advise(advice)
     };
-    let is_cancelled = facts.order().and_then(Order::state) == Some(OrderState::Cancelled);
-    let kept = |payment: &Payment| payment.shortfall_minor(payment.captured_minor);
-    let finding = match facts
-        .payment()
-        .map(|payment| (payment, payment.next_attempt))
-    {
-        // A close stops no command that a participant has accepted.
-        Some((_, Some(next))) => finding("payment-service still works on its payment")
-            .next(next_attempt(next))
-            .advise("do not move this money in another way, or it may move twice"),
-        Some((payment, None)) if is_cancelled && kept(payment) > 0 => {
-            let (id, kept) = (payment.id, money(kept(payment), &payment.currency));
-            let amount = kept.split(' ').next().unwrap_or_default();
-            finding(&format!("it is CANCELLED, and nothing refunds its {kept}")).advise(format!(
-                "unless the customer was paid in another way: tercet payment refund {id} {amount} --reason WHY"
+    let lacking = |payment: &Payment| match facts.order().and_then(Order::state) {
+        Some(OrderState::Cancelled) => payment.shortfall_minor(payment.captured_minor),
+        _ => payment.shortfall_minor(facts.returned_minor),
+    };
+    Some(
+        match facts
+            .payment()
+            .map(|payment| (payment, payment.next_attempt))
+        {
+            // A close stops no command that a participant has accepted.
+            Some((_, Some(next))) => finding("payment-service still works on its payment")
+                .next(next_attempt(next))
+                .advise("do not move this money in another way, or it may move twice"),
+            Some((payment, None)) if lacking(payment) > 0 => {
+                let (id, due) = (payment.id, money(lacking(payment), &payment.currency));
+                let amount = due.split(' ').next().unwrap_or_default();
+                finding(&format!("{due} is not refunded, and nothing will refund it")).advise(format!(
+                "first check in your own records whether it was paid by hand; if not: tercet payment refund {id} {amount} --reason WHY"
             ))
-        }
-        _ => finding("its saga sends no further command"),
-    };
-    let advice = format!("tercet saga show {} shows who closed it, and why", saga.id);
-    Some(finding.advise(advice))
+            }
+            _ => finding("it sends no further command"),
+        },
+    )
 }
 
 fn next_attempt(next: When) -> String {

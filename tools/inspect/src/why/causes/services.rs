@@ -8,7 +8,7 @@ use tercet_order_model::saga::budgets;
 use tercet_payment_model::Status;
 use tercet_saga::{Timing, Wait};
 
-use super::{Cause, Facts, Finding, Live, debts, order_name, overload};
+use super::{Cause, Facts, Finding, Live, debts, operators, order_name, overload};
 use crate::{health::is_timeout, records::Payment, why::words::moment};
 
 /// Order-service polls its timers four times a second.
@@ -114,9 +114,12 @@ pub(super) fn reservation_expired(facts: &Facts) -> Option<Finding> {
     if let Some(reason) = order
         .cancel_reason
         .as_ref()
-        .filter(|it| it.reason == "HOLD_EXPIRED" && debts::owed(facts).is_none())
+        .filter(|it| it.reason == "HOLD_EXPIRED")
     {
-        // An operator may have closed the saga before the refund.
+        // Their advice is about the customer's money, and so matters more.
+        if debts::owed(facts).is_some() || operators::closed(facts).is_some() {
+            return None;
+        }
         let money = match facts.payment().and_then(Payment::state) {
             Some(Status::Refunded) => "; the money was refunded",
             _ => "",

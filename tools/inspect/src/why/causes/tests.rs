@@ -56,17 +56,24 @@ fn outcome_under_a_former_prefix_names_its_topic() {
 
 #[test]
 fn refund_of_a_closed_order_is_reported_as_it_is() {
-    for (status, next_attempt) in [("REFUNDING", Some(at(5_000))), ("REFUNDED", None)] {
+    for (status, next_attempt, refunded_minor, words) in [
+        ("REFUNDING", Some(at(5_000)), 0, "may move twice"),
+        ("REFUNDED", None, 500, "no further command"),
+    ] {
         let diagnosis = after(|facts| {
             cancelled(facts, "HOLD_EXPIRED");
             saga(facts).status = "FAILED".to_owned();
             *payment(facts) = fixture::payment(status, 500);
             payment(facts).next_attempt = next_attempt;
+            payment(facts).refunded_minor = refunded_minor;
         });
-        let (text, is_open) = (format!("{diagnosis:?}"), next_attempt.is_some());
+        let text = format!("{diagnosis:?}");
         assert_eq!(diagnosis.cause, Cause::ClosedByPerson);
-        assert_eq!(text.contains("may move twice"), is_open, "{text}");
-        assert_eq!(text.contains("was refunded"), !is_open, "{text}");
+        assert!(text.contains(words), "{text}");
+        assert!(
+            !text.contains("payment refund") && !text.contains("was refunded"),
+            "{text}"
+        );
     }
 }
 
@@ -85,7 +92,10 @@ fn money_that_a_cancelled_order_has_kept_comes_with_its_refund() {
         });
         assert_eq!(diagnosis.cause, cause);
         let refund = format!("tercet payment refund {} 3.00 ", fixture::PAYMENT);
-        assert!(diagnosis.advice[0].contains(&refund), "{diagnosis:#?}");
+        assert!(
+            diagnosis.advice.concat().contains(&refund),
+            "{diagnosis:#?}"
+        );
     }
 }
 

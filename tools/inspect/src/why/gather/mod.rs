@@ -52,8 +52,11 @@ pub(super) async fn gather_with_archive(endpoints: &Endpoints, text: &str) -> (F
     let stopped = databases.as_mut().into_iter();
     let stopped = stopped.filter_map(|(_, rows)| rows.as_mut().ok()?.connector.as_mut());
     join_all(stopped.map(|it| connector::add_failure(it, endpoints.connect_url.as_ref()))).await;
+    let returns = beside.1.iter().flat_map(|sold| &sold.after_sale.returns);
+    let completed = returns.filter(|taken| taken.is_completed());
     let facts = Facts {
         asked: text.trim().to_owned(),
+        returned_minor: completed.map(|taken| taken.amount_minor).sum(),
         found,
         databases,
         parts,

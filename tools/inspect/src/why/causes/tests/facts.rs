@@ -55,6 +55,7 @@ pub(super) fn charging() -> Facts {
     });
     Facts {
         asked: ORDER.to_string(),
+        returned_minor: 0,
         found: Some(Ids::new(Kind::Order, ORDER)),
         databases,
         parts: Parts {
