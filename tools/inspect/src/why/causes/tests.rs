@@ -70,11 +70,40 @@ fn refund_of_a_closed_order_is_reported_as_it_is() {
         let text = format!("{diagnosis:?}");
         assert_eq!(diagnosis.cause, Cause::ClosedByPerson);
         assert!(text.contains(words), "{text}");
+        assert_eq!(
+            text.contains("may move twice"),
+            next_attempt.is_some(),
+            "{text}"
+        );
         assert!(
             !text.contains("payment refund") && !text.contains("was refunded"),
             "{text}"
         );
     }
+}
+
+#[test]
+fn expired_order_is_called_refunded_only_if_it_is() {
+    for (status, is_refunded) in [("REFUNDED", true), ("VOIDED", false)] {
+        let diagnosis = after(|facts| {
+            cancelled(facts, "HOLD_EXPIRED");
+            *payment(facts) = fixture::payment(status, 0);
+        });
+        assert_eq!(diagnosis.cause, Cause::HoldExpired);
+        let sentence = &diagnosis.sentence;
+        assert_eq!(sentence.contains("was refunded"), is_refunded, "{sentence}");
+    }
+}
+
+#[test]
+fn close_does_not_hide_a_dispute() {
+    let diagnosis = after(|facts| {
+        cancelled(facts, "HOLD_EXPIRED");
+        saga(facts).status = "FAILED".to_owned();
+        *payment(facts) = fixture::payment("CHARGED", 500);
+        payment(facts).disputed_minor = 500;
+    });
+    assert_eq!(diagnosis.cause, Cause::Disputed);
 }
 
 #[test]
