@@ -84,6 +84,14 @@ fn exactly_one_of_claim_and_cancel_wins() {
     });
 }
 
+/// Marks the running sagas whose step is LIKE `step`, and counts them.
+pub(crate) async fn mark_stuck(fixture: &Fixture, reason: &str, step: &str) -> u64 {
+    let sql = "UPDATE sagas SET stuck_reason = $1 WHERE status = 'RUNNING' AND step LIKE $2";
+    let update = sqlx::query(sql).bind(reason).bind(step);
+    let result = update.execute(&fixture.pools.order).await;
+    result.unwrap().rows_affected()
+}
+
 #[test]
 fn why_names_the_refund_that_a_closed_return_lacks() {
     fixture::run(async {
@@ -92,11 +100,7 @@ fn why_names_the_refund_that_a_closed_return_lacks() {
         fixture.stack.kill9(Part::Payment).await.unwrap();
         let one = units_back(&order, 1);
         fixture.begin_return("one", &one).await.unwrap();
-        let stuck = "UPDATE sagas SET stuck_reason = 'COMMAND_REJECTED' WHERE status = 'RUNNING'";
-        sqlx::query(stuck)
-            .execute(&fixture.pools.order)
-            .await
-            .unwrap();
+        assert_eq!(mark_stuck(&fixture, "COMMAND_REJECTED", "%").await, 1);
         let close = format!("saga close {} --as done --reason rejected", order.order_id);
         assert_eq!(run(&fixture, &close).await.0, 0);
         fixture.stack.restart(Part::Payment).await.unwrap();
@@ -130,9 +134,7 @@ fn refund_cannot_be_closed_during_an_outage_and_ends_after_it() {
         for order in [&cancelled, &refused] {
             fixture.api.cancel(&order.order_id).await.unwrap();
         }
-        let stuck = "UPDATE sagas SET stuck_reason = 'TIME_IS_UP' WHERE status = 'RUNNING'";
-        let stuck = sqlx::query(stuck).execute(&fixture.pools.order).await;
-        assert_eq!(stuck.unwrap().rows_affected(), 3);
+        assert_eq!(mark_stuck(&fixture, "TIME_IS_UP", "%").await, 3);
 
         for (order, end) in [
             (&returned, "done"),
@@ -172,9 +174,7 @@ fn cancel_does_not_restock_a_closed_return_again() {
             ("COMMAND_REJECTED", "done", true),
         ] {
             eventually("the return is stuck", SOON, async || {
-                let stuck = "UPDATE sagas SET stuck_reason = $1 WHERE status = 'RUNNING' AND step = 'restock-lines'";
-                let stuck = sqlx::query(stuck).bind(reason).execute(&fixture.pools.order).await;
-                (stuck.unwrap().rows_affected() == 1).then_some(())
+                (mark_stuck(&fixture, reason, "restock-lines").await == 1).then_some(())
             })
             .await;
             let (exit, answer) = run(&fixture, &format!("{close} --as {end}")).await;

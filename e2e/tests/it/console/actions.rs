@@ -9,8 +9,9 @@ use tercet_testbed::{eventually, local::free_port};
 
 use super::{Console, for_an_outage, hidden, http, pages::scene};
 use crate::{
+    after_sale::mark_stuck,
     desk::{buy, refunds},
-    fixture::{self, FINISHES_WITHIN, Fixture, receiver::SECRET},
+    fixture::{self, FINISHES_WITHIN, Fixture, after_sale::units_back, receiver::SECRET},
     recover::scene::run,
 };
 
@@ -399,5 +400,32 @@ fn return_says_what_is_owed_before_and_after_it() {
         assert_eq!(refunds(&fixture, &failing).await, [0; 0]);
         drop(console);
         fixture.close().await;
+    });
+}
+
+#[test]
+fn preview_says_why_a_return_cannot_be_closed() {
+    fixture::run(async {
+        let mut fixture = Fixture::start("console-close", |options| options).await;
+        fixture.api.offer("CUP", 1).await;
+        let order = buy(&fixture, "pm_card_visa", "CUP", 1).await;
+        fixture.stack.kill9(Part::Payment).await.unwrap();
+        let taken = fixture.begin_return("one", &units_back(&order, 1)).await;
+        let id = taken.unwrap().return_id;
+        let console = Console::start(&fixture, &[]).await;
+
+        for (reason, end, shown) in [
+            ("TIME_IS_UP", "done", "Money or stock may still move"),
+            ("COMMAND_REJECTED", "undone", "A return can only be closed"),
+            ("COMMAND_REJECTED", "done", "To confirm, type"),
+        ] {
+            assert_eq!(mark_stuck(&fixture, reason, "%").await, 1);
+            let preview = format!("{}/actions/close-saga?id={id}&value={end}", console.url);
+            let page = http().get(preview).send().await.unwrap();
+            let page = page.text().await.unwrap();
+            assert!(page.contains(shown), "{page}");
+        }
+        drop(console);
+        fixture.remove().await;
     });
 }
