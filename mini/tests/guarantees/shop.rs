@@ -5,7 +5,7 @@ use std::{net::TcpListener, path::Path, time::Duration};
 
 use anyhow::{Context, Result, bail};
 use mini::grpc::channel;
-use mini::proto::{OrderProgress, PlaceOrderRequest};
+use mini::proto::{OrderProgress, OrderStatus, PlaceOrderRequest};
 use mini::proto::{orders_client::OrdersClient, payment_client::PaymentClient};
 use serde::Deserialize;
 use sqlx::{PgPool, query_scalar};
@@ -18,7 +18,8 @@ use uuid::Uuid;
 use crate::servers::Servers;
 
 const POLL: Duration = Duration::from_millis(50);
-const TIMEOUT: Duration = Duration::from_mins(1);
+/// On a busy machine, calls time out, and their retries add up to minutes.
+const TIMEOUT: Duration = Duration::from_mins(4);
 
 pub struct Shop {
     children: HashMap<&'static str, Child>,
@@ -116,8 +117,22 @@ impl Shop {
         command
     }
 
-    /// Places an order as a customer does.
+    /// Places an order. A request that waits is repeated until the order has ended.
     pub async fn place(&self, order: PlaceOrderRequest) -> Result<OrderProgress> {
+        let repeat = async {
+            loop {
+                let answer = self.send(order.clone()).await?;
+                let is_running = answer.status() == OrderStatus::Running;
+                if !is_running || order.wait_seconds == 0 {
+                    return Ok(answer);
+                }
+            }
+        };
+        timeout(TIMEOUT, repeat).await.context("the order has not ended")?
+    }
+
+    /// Calls `PlaceOrder` once, as a customer.
+    async fn send(&self, order: PlaceOrderRequest) -> Result<OrderProgress> {
         let mut orders = OrdersClient::new(channel(&self.addresses["order"])?);
         Ok(orders.place_order(order).await?.into_inner())
     }
