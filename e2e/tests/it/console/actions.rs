@@ -404,26 +404,39 @@ fn return_says_what_is_owed_before_and_after_it() {
 }
 
 #[test]
-fn preview_says_why_a_return_cannot_be_closed() {
+fn console_says_why_a_saga_cannot_be_closed() {
     fixture::run(async {
         let mut fixture = Fixture::start("console-close", |options| options).await;
-        fixture.api.offer("CUP", 1).await;
-        let order = buy(&fixture, "pm_card_visa", "CUP", 1).await;
+        fixture.api.offer("CUP", 2).await;
+        let returned = buy(&fixture, "pm_card_visa", "CUP", 1).await;
+        let cancelled = buy(&fixture, "pm_card_visa", "CUP", 1).await;
         fixture.stack.kill9(Part::Payment).await.unwrap();
-        let taken = fixture.begin_return("one", &units_back(&order, 1)).await;
-        let id = taken.unwrap().return_id;
+        let one = units_back(&returned, 1);
+        let taken = fixture.begin_return("one", &one).await.unwrap().return_id;
+        fixture.api.cancel(&cancelled.order_id).await.unwrap();
         let console = Console::start(&fixture, &[]).await;
 
-        for (reason, end, shown) in [
-            ("TIME_IS_UP", "done", "Money or stock may still move"),
-            ("COMMAND_REJECTED", "undone", "A return can only be closed"),
-            ("COMMAND_REJECTED", "done", "To confirm, type"),
+        let close = |id: &str, end: &str| format!("actions/close-saga?id={id}&value={end}");
+        let outage = "Money or stock may still move";
+        for (reason, path, shown) in [
+            ("TIME_IS_UP", format!("sagas/{taken}"), outage),
+            ("TIME_IS_UP", close(&taken, "done"), outage),
+            ("TIME_IS_UP", close(&cancelled.order_id, "undone"), outage),
+            (
+                "COMMAND_REJECTED",
+                close(&taken, "undone"),
+                "only be closed",
+            ),
+            (
+                "COMMAND_REJECTED",
+                close(&taken, "done"),
+                "To confirm, type",
+            ),
         ] {
-            assert_eq!(mark_stuck(&fixture, reason, "%").await, 1);
-            let preview = format!("{}/actions/close-saga?id={id}&value={end}", console.url);
-            let page = http().get(preview).send().await.unwrap();
-            let page = page.text().await.unwrap();
-            assert!(page.contains(shown), "{page}");
+            assert_eq!(mark_stuck(&fixture, reason, "%").await, 2);
+            let page = http().get(format!("{}/{path}", console.url)).send().await;
+            let page = page.unwrap().text().await.unwrap();
+            assert!(page.contains(shown), "{path}: {page}");
         }
         drop(console);
         fixture.remove().await;

@@ -154,6 +154,15 @@ async fn close_order<'a>(
     not_run: Option<String>,
     mut plan: Plan<'a>,
 ) -> Result<Plan<'a>, Failure> {
+    let value = match end {
+        End::Done => "confirmed",
+        End::Undone => "cancelled",
+    };
+    plan.command = plan.command.option("as", value);
+    // The refusal must not wait for the participant that is down.
+    if tercet_order_model::saga::awaits_answer(&saga.stuck_reason) {
+        return Ok(plan);
+    }
     let order = orders::fetch(form.visit, &saga.order_id).await?;
     let payment = optional(payments::fetch(form.visit, &order.payment_id).await)?;
     let payment = payment.map(|it| it.payment);
@@ -167,10 +176,6 @@ async fn close_order<'a>(
         ("Money kept", money(kept, &order.currency)),
         ("Reservation", or_none(stock.map(orders::reservation_name))),
     ]);
-    let value = match end {
-        End::Done => "confirmed",
-        End::Undone => "cancelled",
-    };
     let unsettled = format!("Money or stock is not what a {value} order needs. Settle it first.");
     // What payment-service still retries must not be settled by hand.
     let must_settle = !is_settled && saga.money_warning().is_none();
@@ -180,7 +185,6 @@ async fn close_order<'a>(
         ),
         warning: warning([not_run, must_settle.then_some(unsettled)]),
         confirmation: Some(saga.order_id.clone()),
-        command: plan.command.option("as", value),
         ..plan
     })
 }

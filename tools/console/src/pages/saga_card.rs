@@ -1,23 +1,26 @@
 //! What the page of an order and the page of a saga both show of a saga: `templates/saga_card.html`.
 
 use serde_json::{Value, json};
-use tercet_client::view::WholeSagaView;
+use tercet_client::{admin::End, view::WholeSagaView};
 use tercet_contracts::payment::v1::GatewayCall;
 use tercet_service_kit::clock::{Clock as _, SystemClock};
 
 use crate::{
     pictures::{lanes, outline::Outline, steps},
-    refusals::{close_refusal, compensate_refusal, skip_refusal},
+    refusals::{close_order_refusal, close_refusal, compensate_refusal, skip_refusal},
     visit::Visit,
 };
 
 /// `calls` are those to the card processor, if the page has them.
 pub(super) fn of(visit: &Visit, whole: &WholeSagaView, calls: Option<&[GatewayCall]>) -> Value {
     let (saga, log) = (&whole.saga, &whole.log);
-    let outline = if visit.is_order(saga) {
-        Outline::of_order(saga)
+    let (outline, close_refusal) = if visit.is_order(saga) {
+        (
+            Outline::of_order(saga),
+            close_order_refusal(whole, End::Done),
+        )
     } else {
-        Outline::of(whole)
+        (Outline::of(whole), close_refusal(whole))
     };
     let jaeger = visit.console.settings.jaeger_url.as_ref();
     json!({
@@ -28,7 +31,7 @@ pub(super) fn of(visit: &Visit, whole: &WholeSagaView, calls: Option<&[GatewayCa
         "failure_message": whole.failure_message,
         "compensate_refusal": compensate_refusal(whole),
         "skip_refusal": skip_refusal(whole),
-        "close_refusal": close_refusal(whole),
+        "close_refusal": close_refusal,
         "trace_url": jaeger.map(|url| format!("{}/trace/{}", url.trim_end_matches('/'), saga.trace_id)),
         "steps": steps::of(saga, log, &outline),
         "is_partial": outline.is_partial(),
