@@ -113,9 +113,20 @@ fn why_names_the_refund_that_a_closed_return_lacks() {
         };
         let refund = format!("payment refund {} 10.00 --reason WHY", order.payment_id);
         assert!(why().await.contains(&refund));
-        assert_eq!(run(&fixture, &refund).await.0, 0);
+
+        // A later saga does not hide it.
+        fixture.take_back("two", one).await.unwrap();
         assert_eq!(back(&fixture, &order).await.0, PRICE_MINOR);
-        assert!(!why().await.contains("payment refund"));
+        let advice = why().await;
+        assert!(advice.contains(&refund), "{advice}");
+        assert_eq!(run(&fixture, &refund).await.0, 0);
+        assert_eq!(back(&fixture, &order).await.0, 2 * PRICE_MINOR);
+        assert!(!why().await.contains("CLOSED_BY_PERSON"));
+
+        assert!(advice.contains("--accept-withdrawn"), "{advice}");
+        fixture.shows_withdrawn(&order, PRICE_MINOR).await;
+        let claim = format!("order claim {} --accept-withdrawn", order.order_id);
+        assert_eq!(run(&fixture, &claim).await.0, 0);
         fixture.remove().await;
     });
 }

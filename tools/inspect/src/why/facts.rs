@@ -44,6 +44,8 @@ pub struct Ids {
     pub order: Uuid,
     /// The latest saga.
     pub saga: Option<Uuid>,
+    /// The latest saga that an operator closed.
+    pub closed_saga: Option<Uuid>,
     pub payment: Option<Uuid>,
     pub reservation: Option<Uuid>,
     /// Whose stock the order needs.
@@ -57,6 +59,7 @@ impl Ids {
             asked: None,
             order,
             saga: None,
+            closed_saga: None,
             payment: None,
             reservation: None,
             skus: Vec::new(),

@@ -10,43 +10,59 @@ use tercet_saga::TIME_IS_UP;
 
 use super::{Cause, Facts, Finding, Live, order_name};
 use crate::{
-    records::{Order, Payment, When},
+    records::{Order, When},
     why::words::{awaited, due, moment},
 };
 
 pub(super) fn closed(facts: &Facts) -> Option<Finding> {
-    let saga = facts.saga().filter(|saga| saga.was_closed())?;
+    let latest = facts.saga().filter(|saga| saga.was_closed());
+    let earlier = facts.found.as_ref().and_then(|ids| ids.closed_saga);
+    let saga = latest.map(|saga| saga.id).or(earlier)?;
     let finding = |rest: &str| {
         let sentence = format!(
             "{} has a saga that an operator closed; {rest}.",
             order_name(facts)
         );
-        let advice = format!("tercet saga show {} shows who closed it, and why", saga.id);
+        let advice = format!("tercet saga show {saga} shows who closed it, and why");
         Finding::new(Cause::ClosedByPerson, sentence).advise(advice)
     };
-    let lacking = |payment: &Payment| match facts.order().and_then(Order::state) {
-        Some(OrderState::Cancelled) => payment.shortfall_minor(payment.captured_minor),
-        _ => payment.shortfall_minor(facts.returned_minor),
+    if let Some(why) = facts.not_read(Service::Payment) {
+        return Some(finding(&format!(
+            "whether it lacks a refund is not known: {why}"
+        )));
+    }
+    let Some(payment) = facts.payment() else {
+        return latest.map(|_| finding("it sends no further command"));
     };
-    Some(
-        match facts
-            .payment()
-            .map(|payment| (payment, payment.next_attempt))
-        {
-            // A close stops no command that a participant has accepted.
-            Some((_, Some(next))) => finding("payment-service still works on its payment")
+    // A close stops no command that a participant has accepted.
+    if let Some(next) = payment.next_attempt {
+        return latest.map(|_| {
+            finding("payment-service still works on its payment")
                 .next(next_attempt(next))
-                .advise("do not move this money in another way, or it may move twice"),
-            Some((payment, None)) if lacking(payment) > 0 => {
-                let (id, due) = (payment.id, money(lacking(payment), &payment.currency));
-                let amount = due.split(' ').next().unwrap_or_default();
-                finding(&format!("{due} is not refunded, and nothing will refund it")).advise(format!(
-                "first check in your own records whether it was paid by hand; if not: tercet payment refund {id} {amount} --reason WHY"
-            ))
-            }
-            _ => finding("it sends no further command"),
-        },
-    )
+                .advise("do not move this money in another way, or it may move twice")
+        });
+    }
+    let is_cancelled = facts.order().and_then(Order::state) == Some(OrderState::Cancelled);
+    let granted = if is_cancelled {
+        payment.captured_minor
+    } else {
+        facts.returned_minor
+    };
+    let lacking = payment.shortfall_minor(granted);
+    if lacking == 0 {
+        return latest.map(|_| finding("it sends no further command"));
+    }
+    let (id, due) = (payment.id, money(lacking, &payment.currency));
+    let amount = due.split(' ').next().unwrap_or_default();
+    let finding = finding(&format!("{due} is not refunded, and nothing will refund it")).advise(format!(
+        "first check in your own records whether it was paid by hand; if not: tercet payment refund {id} {amount} --reason WHY"
+    ));
+    let claim = "that refund counts as withdrawn, so a claim of the other goods then needs --accept-withdrawn";
+    Some(if is_cancelled {
+        finding
+    } else {
+        finding.advise(claim)
+    })
 }
 
 fn next_attempt(next: When) -> String {

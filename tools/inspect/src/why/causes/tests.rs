@@ -16,7 +16,7 @@ use crate::{
     records::{Event, MissingLine, Pending},
     why::{
         cause::Cause,
-        facts::{Facts, Lock, Rows},
+        facts::{Facts, Lock, Missing, Rows},
         report::Diagnosis,
     },
 };
@@ -80,6 +80,17 @@ fn refund_of_a_closed_order_is_reported_as_it_is() {
             "{text}"
         );
     }
+}
+
+#[test]
+fn closed_order_whose_payment_was_not_read_gets_no_all_clear() {
+    let diagnosis = after(|facts| {
+        cancelled(facts, "HOLD_EXPIRED");
+        saga(facts).status = "FAILED".to_owned();
+        facts.databases.payment = Err(Missing::NoAnswer("refused".to_owned()));
+    });
+    let sentence = &diagnosis.sentence;
+    assert!(sentence.contains("refund is not known"), "{sentence}");
 }
 
 #[test]

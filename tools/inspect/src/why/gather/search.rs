@@ -19,9 +19,11 @@ pub(super) async fn all_ids(
     found: &Ids,
 ) -> sqlx::Result<Option<Ids>> {
     let order: Option<Order> = records::of(connection, found.order).await?.pop();
-    let latest: Option<Saga> = records::of(connection, found.order).await?.pop();
+    let sagas: Vec<Saga> = records::of(connection, found.order).await?;
+    let closed = sagas.iter().rfind(|saga| saga.was_closed());
     Ok(order.map(|order| Ids {
-        saga: Some(latest.map_or(order.latest_saga_id(), |it| it.id)),
+        saga: Some(sagas.last().map_or(order.latest_saga_id(), |saga| saga.id)),
+        closed_saga: closed.map(|saga| saga.id),
         payment: Some(order.payment_id),
         reservation: Some(order.reservation_id),
         skus: order.lines.into_keys().collect(),
