@@ -121,6 +121,7 @@ fn why_names_the_refund_that_a_closed_return_lacks() {
         assert!(advice.contains(&refund), "{advice}");
         assert_eq!(run(&fixture, &refund).await.0, 0);
         assert_eq!(back(&fixture, &order).await.0, 2 * PRICE_MINOR);
+        assert!(!why().await.contains("payment refund"));
         assert!(!why().await.contains("CLOSED_BY_PERSON"));
 
         assert!(advice.contains("--accept-withdrawn"), "{advice}");
