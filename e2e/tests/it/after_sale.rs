@@ -114,13 +114,24 @@ fn why_names_the_refund_that_a_closed_return_lacks() {
         let refund = format!("payment refund {} 10.00 --reason WHY", order.payment_id);
         assert!(why().await.contains(&refund));
 
-        // A later saga does not hide it.
+        // A later saga does not hide it, and a debt that has been paid does not stop it.
         fixture.take_back("two", one).await.unwrap();
         assert_eq!(back(&fixture, &order).await.0, PRICE_MINOR);
-        let advice = why().await;
-        assert!(advice.contains(&refund), "{advice}");
+        fixture.fail_refunds(&order).await;
+        fixture.shows_failed_refund(&order, true).await;
         assert_eq!(run(&fixture, &refund).await.0, 0);
-        assert_eq!(back(&fixture, &order).await.0, 2 * PRICE_MINOR);
+        fixture.shows_failed_refund(&order, false).await;
+        assert_eq!(back(&fixture, &order).await.0, PRICE_MINOR);
+
+        // Two operators have asked, and both follow the advice.
+        let (advice, other) = (why().await, why().await);
+        for text in [&advice, &other] {
+            let (_, rest) = text.split_once(&refund).expect(text);
+            let (options, _) = rest.split_once('"').unwrap();
+            let (exit, answer) = run(&fixture, &format!("{refund}{options}")).await;
+            assert_eq!(exit, 0, "{answer}");
+            assert_eq!(back(&fixture, &order).await.0, 2 * PRICE_MINOR);
+        }
         assert!(!why().await.contains("payment refund"));
         assert!(!why().await.contains("CLOSED_BY_PERSON"));
 

@@ -7,6 +7,7 @@ use tercet_client::{
 };
 use tercet_order_model::OrderState;
 use tercet_saga::TIME_IS_UP;
+use uuid::Uuid;
 
 use super::{Cause, Facts, Finding, Live, order_name};
 use crate::{
@@ -31,37 +32,43 @@ pub(super) fn closed(facts: &Facts) -> Option<Finding> {
             "whether it lacks a refund is not known: {why}"
         )));
     }
+    let settled = latest.map(|_| finding("it sends no further command"));
     let Some(payment) = facts.payment() else {
-        return latest.map(|_| finding("it sends no further command"));
+        return settled;
     };
     // A close stops no command that a participant has accepted.
     if let Some(next) = payment.next_attempt {
-        return latest.map(|_| {
-            finding("payment-service still works on its payment")
-                .next(next_attempt(next))
-                .advise("do not move this money in another way, or it may move twice")
-        });
+        let finding = finding("payment-service still works on its payment")
+            .next(next_attempt(next))
+            .advise("do not move this money in another way, or it may move twice");
+        return Some(finding.advise("ask again when that has ended"));
     }
-    let is_cancelled = facts.order().and_then(Order::state) == Some(OrderState::Cancelled);
-    let granted = if is_cancelled {
-        payment.captured_minor
-    } else {
-        facts.returned_minor
+    let granted = match facts.order().and_then(Order::state) {
+        Some(OrderState::Cancelled) => payment.captured_minor,
+        _ => facts.returned_minor,
     };
     let lacking = payment.shortfall_minor(granted);
     if lacking == 0 {
-        return latest.map(|_| finding("it sends no further command"));
+        return settled;
     }
     let (id, due) = (payment.id, money(lacking, &payment.currency));
     let amount = due.split(' ').next().unwrap_or_default();
-    let finding = finding(&format!("{due} is not refunded, and nothing will refund it")).advise(format!(
-        "first check in your own records whether it was paid by hand; if not: tercet payment refund {id} {amount} --reason WHY"
+    // payment-service knows no debt for it, so only this id stops a second payment. It changes with each refund,
+    // because a refused one keeps its id.
+    let last = facts.rows(Service::Payment)?.refunds.last();
+    let refund_id = Uuid::new_v5(&id, last.map_or(id, |refund| refund.id).as_bytes());
+    let finding = finding(&format!(
+        "{due} is not refunded, and nothing will refund it"
+    ))
+    .advise(format!(
+        "first check in your own records whether it was paid by hand; if not: \
+         tercet payment refund {id} {amount} --reason WHY --beyond-debt --id {refund_id}"
     ));
     let claim = "that refund counts as withdrawn, so a claim of the other goods then needs --accept-withdrawn";
-    Some(if is_cancelled {
-        finding
-    } else {
+    Some(if granted < payment.captured_minor {
         finding.advise(claim)
+    } else {
+        finding
     })
 }
 

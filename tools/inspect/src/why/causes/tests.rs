@@ -13,7 +13,7 @@ use self::{facts::*, table::TABLE};
 use super::{add_after_sale, diagnose};
 use crate::{
     fixture::{self, EVENT, ORDER, at, event, pending},
-    records::{Event, MissingLine, Pending},
+    records::{Event, MissingLine, Pending, Refund},
     why::{
         cause::Cause,
         facts::{Facts, Lock, Missing, Rows},
@@ -80,6 +80,44 @@ fn refund_of_a_closed_order_is_reported_as_it_is() {
             "{text}"
         );
     }
+}
+
+/// A return of the whole sale was closed without its refund, and is not the order's latest saga.
+fn closed_earlier(facts: &mut Facts) {
+    finished(facts, "CONFIRMED");
+    facts.found.as_mut().unwrap().closed_saga = Some(Uuid::max());
+    facts.returned_minor = 500;
+    *payment(facts) = fixture::payment("CHARGED", 500);
+}
+
+#[test]
+fn other_refund_does_not_hide_an_earlier_closed_saga() {
+    let diagnosis = after(|facts| {
+        closed_earlier(facts);
+        *payment(facts) = fixture::payment("REFUNDING", 500);
+        payment(facts).next_attempt = Some(at(5_000));
+    });
+    assert_eq!(diagnosis.cause, Cause::ClosedByPerson);
+    assert!(diagnosis.advice.join("\n").contains("may move twice"));
+}
+
+/// With the same id, the advice would only show that refusal again.
+#[test]
+fn advised_refund_has_a_new_id_after_a_refusal() {
+    let first = after(closed_earlier).advice.join("\n");
+    let second = after(|facts| {
+        closed_earlier(facts);
+        rows(facts, Service::Payment).refunds = vec![Refund {
+            id: Uuid::max(),
+            amount_minor: 500,
+            state: "REFUSED".to_owned(),
+            changed: at(-700),
+        }];
+    });
+    let second = second.advice.join("\n");
+    assert!(first.contains("--id") && second.contains("--id"), "{first}");
+    assert_ne!(first, second);
+    assert!(!first.contains("other goods"), "{first}");
 }
 
 #[test]
