@@ -112,9 +112,10 @@ fn why_names_the_refund_that_a_closed_return_lacks() {
                 .to_string()
         };
         let refund = format!("payment refund {} 10.00 --reason WHY", order.payment_id);
-        assert!(why().await.contains(&refund));
+        let earlier = why().await;
+        assert!(!earlier.contains("10.00 EUR refunded"), "{earlier}");
 
-        // A later saga does not hide it, and a debt that has been paid does not stop it.
+        // A later saga does not hide it. Its refund fails, and that debt is paid.
         fixture.take_back("two", one).await.unwrap();
         assert_eq!(back(&fixture, &order).await.0, PRICE_MINOR);
         fixture.fail_refunds(&order).await;
@@ -123,12 +124,17 @@ fn why_names_the_refund_that_a_closed_return_lacks() {
         fixture.shows_failed_refund(&order, false).await;
         assert_eq!(back(&fixture, &order).await.0, PRICE_MINOR);
 
-        // Two operators have asked, and both follow the advice.
-        let (advice, other) = (why().await, why().await);
-        for text in [&advice, &other] {
+        // One operator has asked before all that, and another asks now. Both follow the advice.
+        let advice = why().await;
+        let command = |text: &str| {
             let (_, rest) = text.split_once(&refund).expect(text);
-            let (options, _) = rest.split_once('"').unwrap();
-            let (exit, answer) = run(&fixture, &format!("{refund}{options}")).await;
+            format!("{refund}{}", rest.split_once('"').unwrap().0)
+        };
+        let refusal = run(&fixture, &command(&advice)).await.1.to_string();
+        assert!(refusal.contains("REFUND_BEYOND_DEBT"), "{refusal}");
+        assert!(advice.contains("--beyond-debt"), "{advice}");
+        for line in [command(&advice) + " --beyond-debt", command(&earlier)] {
+            let (exit, answer) = run(&fixture, &line).await;
             assert_eq!(exit, 0, "{answer}");
             assert_eq!(back(&fixture, &order).await.0, 2 * PRICE_MINOR);
         }

@@ -109,12 +109,21 @@ pub(super) fn add_after_sale(diagnosis: &mut Diagnosis, order: &Order, after: &A
         order.refund_failure.is_some(),
     );
     let amount = |minor| money(minor, &order.currency);
-    phrases.push(format!("{} refunded", amount(refunds.paid_back_minor)));
+    // The order counts a closed saga's refund as made.
+    let also = diagnosis.also.iter().map(|also| also.cause);
+    if !also
+        .chain([diagnosis.cause])
+        .any(|cause| cause == Cause::ClosedByPerson)
+    {
+        phrases.push(format!("{} refunded", amount(refunds.paid_back_minor)));
+    }
     if refunds.owed_minor > 0 {
         phrases.push(format!("{} owed", amount(refunds.owed_minor)));
     }
-    let fact = format!("after the sale: {}", phrases.join("; "));
-    (diagnosis.evidence).push(evidence(fact, "order database, orders"));
+    if !phrases.is_empty() {
+        let fact = format!("after the sale: {}", phrases.join("; "));
+        (diagnosis.evidence).push(evidence(fact, "order database, orders"));
+    }
 }
 
 pub(super) fn add_extra_charges(

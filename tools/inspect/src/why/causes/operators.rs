@@ -53,17 +53,18 @@ pub(super) fn closed(facts: &Facts) -> Option<Finding> {
     }
     let (id, due) = (payment.id, money(lacking, &payment.currency));
     let amount = due.split(' ').next().unwrap_or_default();
-    // payment-service knows no debt for it, so only this id stops a second payment. It changes with each refund,
-    // because a refused one keeps its id.
-    let last = facts.rows(Service::Payment)?.refunds.last();
-    let refund_id = Uuid::new_v5(&id, last.map_or(id, |refund| refund.id).as_bytes());
-    let finding = finding(&format!(
-        "{due} is not refunded, and nothing will refund it"
-    ))
-    .advise(format!(
-        "first check in your own records whether it was paid by hand; if not: \
-         tercet payment refund {id} {amount} --reason WHY --beyond-debt --id {refund_id}"
-    ));
+    // No debt limits this refund, so all operators get the same id, until a refund has used it.
+    let refunds = &facts.rows(Service::Payment)?.refunds;
+    let mut refund_id = Uuid::new_v5(&id, b"closed");
+    while refunds.iter().any(|refund| refund.id == refund_id) {
+        refund_id = Uuid::new_v5(&id, refund_id.as_bytes());
+    }
+    let finding = finding(&format!("{due} is not refunded, and nothing will refund it"))
+        .advise(format!(
+            "first check in your own records whether it was paid by hand; if not, run now: \
+             tercet payment refund {id} {amount} --reason WHY --id {refund_id}"
+        ))
+        .advise("if that answers REFUND_BEYOND_DEBT, ask again, and add --beyond-debt only if the refund is still missing");
     let claim = "that refund counts as withdrawn, so a claim of the other goods then needs --accept-withdrawn";
     Some(if granted < payment.captured_minor {
         finding.advise(claim)

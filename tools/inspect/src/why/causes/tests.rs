@@ -101,23 +101,25 @@ fn other_refund_does_not_hide_an_earlier_closed_saga() {
     assert!(diagnosis.advice.join("\n").contains("may move twice"));
 }
 
-/// With the same id, the advice would only show that refusal again.
 #[test]
-fn advised_refund_has_a_new_id_after_a_refusal() {
-    let first = after(closed_earlier).advice.join("\n");
-    let second = after(|facts| {
-        closed_earlier(facts);
-        rows(facts, Service::Payment).refunds = vec![Refund {
-            id: Uuid::max(),
-            amount_minor: 500,
-            state: "REFUSED".to_owned(),
-            changed: at(-700),
-        }];
-    });
-    let second = second.advice.join("\n");
-    assert!(first.contains("--id") && second.contains("--id"), "{first}");
-    assert_ne!(first, second);
-    assert!(!first.contains("other goods"), "{first}");
+fn advised_refund_keeps_its_id_until_a_refund_has_used_it() {
+    let id_after_refusal_of = |id| {
+        let diagnosis = after(|facts| {
+            closed_earlier(facts);
+            rows(facts, Service::Payment).refunds = vec![Refund {
+                id,
+                amount_minor: 500,
+                state: "REFUSED".to_owned(),
+                changed: at(-700),
+            }];
+        });
+        let advice = diagnosis.advice.join("\n");
+        assert!(!advice.contains("other goods"), "{advice}");
+        Uuid::parse_str(&advice.split_once("--id ").unwrap().1[..36]).unwrap()
+    };
+    let advised = id_after_refusal_of(Uuid::max());
+    assert_eq!(id_after_refusal_of(Uuid::nil()), advised);
+    assert_ne!(id_after_refusal_of(advised), advised);
 }
 
 #[test]
