@@ -84,6 +84,7 @@ mod chart;
 mod check_all;
 mod checkout;
 mod circuit_breaker;
+mod closed_sagas;
 mod commits;
 mod compose;
 mod confirmed_order;

@@ -9,7 +9,7 @@ use tercet_testbed::{eventually, local::free_port};
 
 use super::{Console, for_an_outage, hidden, http, pages::scene};
 use crate::{
-    after_sale::mark_stuck,
+    closed_sagas::mark_stuck,
     desk::{buy, refunds},
     fixture::{self, FINISHES_WITHIN, Fixture, after_sale::units_back, receiver::SECRET},
     recover::scene::run,

@@ -1,5 +1,6 @@
 //! The rules over a table of facts: each cause alone, and the first of several that hold.
 
+mod closed;
 mod facts;
 mod processor;
 mod table;
@@ -13,10 +14,10 @@ use self::{facts::*, table::TABLE};
 use super::{add_after_sale, diagnose};
 use crate::{
     fixture::{self, EVENT, ORDER, at, event, pending},
-    records::{Event, MissingLine, Pending, Refund},
+    records::{Event, MissingLine, Pending},
     why::{
         cause::Cause,
-        facts::{Facts, Lock, Missing, Rows},
+        facts::{Facts, Lock, Rows},
         report::Diagnosis,
     },
 };
@@ -55,85 +56,6 @@ fn outcome_under_a_former_prefix_names_its_topic() {
 }
 
 #[test]
-fn refund_of_a_closed_order_is_reported_as_it_is() {
-    for (status, next_attempt, refunded_minor, words) in [
-        ("REFUNDING", Some(at(5_000)), 0, "may move twice"),
-        ("REFUNDED", None, 500, "no further command"),
-    ] {
-        let diagnosis = after(|facts| {
-            cancelled(facts, "HOLD_EXPIRED");
-            saga(facts).status = "FAILED".to_owned();
-            *payment(facts) = fixture::payment(status, 500);
-            payment(facts).next_attempt = next_attempt;
-            payment(facts).refunded_minor = refunded_minor;
-        });
-        let text = format!("{diagnosis:?}");
-        assert_eq!(diagnosis.cause, Cause::ClosedByPerson);
-        assert!(text.contains(words), "{text}");
-        assert_eq!(
-            text.contains("may move twice"),
-            next_attempt.is_some(),
-            "{text}"
-        );
-        assert!(
-            !text.contains("payment refund") && !text.contains("was refunded"),
-            "{text}"
-        );
-    }
-}
-
-/// A return of the whole sale was closed without its refund, and is not the order's latest saga.
-fn closed_earlier(facts: &mut Facts) {
-    finished(facts, "CONFIRMED");
-    facts.found.as_mut().unwrap().closed_saga = Some(Uuid::max());
-    facts.returned_minor = 500;
-    *payment(facts) = fixture::payment("CHARGED", 500);
-}
-
-#[test]
-fn other_refund_does_not_hide_an_earlier_closed_saga() {
-    let diagnosis = after(|facts| {
-        closed_earlier(facts);
-        *payment(facts) = fixture::payment("REFUNDING", 500);
-        payment(facts).next_attempt = Some(at(5_000));
-    });
-    assert_eq!(diagnosis.cause, Cause::ClosedByPerson);
-    assert!(diagnosis.advice.join("\n").contains("may move twice"));
-}
-
-#[test]
-fn advised_refund_keeps_its_id_until_a_refund_has_used_it() {
-    let id_after_refusal_of = |id| {
-        let diagnosis = after(|facts| {
-            closed_earlier(facts);
-            rows(facts, Service::Payment).refunds = vec![Refund {
-                id,
-                amount_minor: 500,
-                state: "REFUSED".to_owned(),
-                changed: at(-700),
-            }];
-        });
-        let advice = diagnosis.advice.join("\n");
-        assert!(!advice.contains("other goods"), "{advice}");
-        Uuid::parse_str(&advice.split_once("--id ").unwrap().1[..36]).unwrap()
-    };
-    let advised = id_after_refusal_of(Uuid::max());
-    assert_eq!(id_after_refusal_of(Uuid::nil()), advised);
-    assert_ne!(id_after_refusal_of(advised), advised);
-}
-
-#[test]
-fn closed_order_whose_payment_was_not_read_gets_no_all_clear() {
-    let diagnosis = after(|facts| {
-        cancelled(facts, "HOLD_EXPIRED");
-        saga(facts).status = "FAILED".to_owned();
-        facts.databases.payment = Err(Missing::NoAnswer("refused".to_owned()));
-    });
-    let sentence = &diagnosis.sentence;
-    assert!(sentence.contains("refund is not known"), "{sentence}");
-}
-
-#[test]
 fn expired_order_is_called_refunded_only_if_it_is() {
     for (status, is_refunded) in [("REFUNDED", true), ("VOIDED", false)] {
         let diagnosis = after(|facts| {
@@ -143,39 +65,6 @@ fn expired_order_is_called_refunded_only_if_it_is() {
         assert_eq!(diagnosis.cause, Cause::HoldExpired);
         let sentence = &diagnosis.sentence;
         assert_eq!(sentence.contains("was refunded"), is_refunded, "{sentence}");
-    }
-}
-
-#[test]
-fn close_does_not_hide_a_dispute() {
-    let diagnosis = after(|facts| {
-        cancelled(facts, "HOLD_EXPIRED");
-        saga(facts).status = "FAILED".to_owned();
-        *payment(facts) = fixture::payment("CHARGED", 500);
-        payment(facts).disputed_minor = 500;
-    });
-    assert_eq!(diagnosis.cause, Cause::Disputed);
-}
-
-#[test]
-fn money_that_a_cancelled_order_has_kept_comes_with_its_refund() {
-    for (status, owed_minor, cause) in [
-        ("FAILED", 0, Cause::ClosedByPerson),
-        ("FAILED", 300, Cause::RefundFailed),
-        ("COMPENSATED", 300, Cause::RefundFailed),
-    ] {
-        let diagnosis = after(|facts| {
-            cancelled(facts, "HOLD_EXPIRED");
-            saga(facts).status = status.to_owned();
-            *payment(facts) = fixture::payment("CHARGED", 500);
-            (payment(facts).refunded_minor, payment(facts).owed_minor) = (200, owed_minor);
-        });
-        assert_eq!(diagnosis.cause, cause);
-        let refund = format!("tercet payment refund {} 3.00 ", fixture::PAYMENT);
-        assert!(
-            diagnosis.advice.concat().contains(&refund),
-            "{diagnosis:#?}"
-        );
     }
 }
 
