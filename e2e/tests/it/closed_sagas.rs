@@ -1,5 +1,6 @@
 //! An operator closes a stuck return or cancel, judged by the card processor's records and the stock.
 
+use tercet_contracts::order::v1::Order;
 use tercet_harness::stack::Part;
 use tercet_testbed::eventually;
 
@@ -17,30 +18,61 @@ pub(crate) async fn mark_stuck(fixture: &Fixture, reason: &str, step: &str) -> u
     result.unwrap().rows_affected()
 }
 
+/// An order of three units. An operator has closed the return of one, whose refund was never sent.
+async fn unpaid_return(fixture: &mut Fixture) -> Order {
+    let order = buy(fixture, "UNPAID", VISA).await;
+    fixture.stack.kill9(Part::Payment).await.unwrap();
+    let one = units_back(&order, 1);
+    fixture.begin_return("one", &one).await.unwrap();
+    assert_eq!(mark_stuck(fixture, "COMMAND_REJECTED", "%").await, 1);
+    let close = format!("saga close {} --as done --reason rejected", order.order_id);
+    assert_eq!(run(fixture, &close).await.0, 0);
+    fixture.stack.restart(Part::Payment).await.unwrap();
+    order
+}
+
+async fn why(fixture: &Fixture, order: &Order) -> String {
+    let (_, answer) = run(fixture, &format!("why {}", order.order_id)).await;
+    answer.to_string()
+}
+
+/// The refund that an answer of `why` advises.
+fn command(advice: &str) -> String {
+    let start = advice.find("payment refund").expect(advice);
+    advice[start..].split_once('"').unwrap().0.to_owned()
+}
+
+/// The payment has never had a debt, so only the advised id stops a second refund.
+#[test]
+fn two_operators_who_follow_why_pay_once() {
+    fixture::run(async {
+        let mut fixture = Fixture::start("advised-twice", |options| options).await;
+        let order = unpaid_return(&mut fixture).await;
+        let (first, second) = (why(&fixture, &order).await, why(&fixture, &order).await);
+        assert_eq!(back(&fixture, &order).await.0, 0);
+
+        for advice in [&first, &second, &first] {
+            let (exit, answer) = run(&fixture, &command(advice)).await;
+            assert_eq!(exit, 0, "{answer}");
+            assert_eq!(back(&fixture, &order).await.0, PRICE_MINOR);
+        }
+        assert!(!why(&fixture, &order).await.contains("payment refund"));
+        fixture.remove().await;
+    });
+}
+
 #[test]
 fn why_names_the_refund_that_a_closed_return_lacks() {
     fixture::run(async {
         let mut fixture = Fixture::start("unpaid-return", |options| options).await;
-        let order = buy(&fixture, "UNPAID", VISA).await;
-        fixture.stack.kill9(Part::Payment).await.unwrap();
-        let one = units_back(&order, 1);
-        fixture.begin_return("one", &one).await.unwrap();
-        assert_eq!(mark_stuck(&fixture, "COMMAND_REJECTED", "%").await, 1);
-        let close = format!("saga close {} --as done --reason rejected", order.order_id);
-        assert_eq!(run(&fixture, &close).await.0, 0);
-        fixture.stack.restart(Part::Payment).await.unwrap();
-
-        let why = async || {
-            run(&fixture, &format!("why {}", order.order_id))
-                .await
-                .1
-                .to_string()
-        };
+        let order = unpaid_return(&mut fixture).await;
         let refund = format!("payment refund {} 10.00 --reason WHY", order.payment_id);
-        let earlier = why().await;
+        let earlier = why(&fixture, &order).await;
+        assert!(earlier.contains(&refund), "{earlier}");
         assert!(!earlier.contains("10.00 EUR refunded"), "{earlier}");
 
         // A later saga does not hide it. Its refund fails, and that debt is paid.
+        let one = units_back(&order, 1);
         fixture.take_back("two", one).await.unwrap();
         assert_eq!(back(&fixture, &order).await.0, PRICE_MINOR);
         fixture.fail_refunds(&order).await;
@@ -50,11 +82,7 @@ fn why_names_the_refund_that_a_closed_return_lacks() {
         assert_eq!(back(&fixture, &order).await.0, PRICE_MINOR);
 
         // One operator has asked before all that, and another asks now. Both follow the advice.
-        let advice = why().await;
-        let command = |text: &str| {
-            let (_, rest) = text.split_once(&refund).expect(text);
-            format!("{refund}{}", rest.split_once('"').unwrap().0)
-        };
+        let advice = why(&fixture, &order).await;
         let refusal = run(&fixture, &command(&advice)).await.1.to_string();
         assert!(refusal.contains("REFUND_BEYOND_DEBT"), "{refusal}");
         assert!(advice.contains("--beyond-debt"), "{advice}");
@@ -63,8 +91,8 @@ fn why_names_the_refund_that_a_closed_return_lacks() {
             assert_eq!(exit, 0, "{answer}");
             assert_eq!(back(&fixture, &order).await.0, 2 * PRICE_MINOR);
         }
-        assert!(!why().await.contains("payment refund"));
-        assert!(!why().await.contains("CLOSED_BY_PERSON"));
+        assert!(!why(&fixture, &order).await.contains("payment refund"));
+        assert!(!why(&fixture, &order).await.contains("CLOSED_BY_PERSON"));
 
         assert!(advice.contains("--accept-withdrawn"), "{advice}");
         fixture.shows_withdrawn(&order, PRICE_MINOR).await;

@@ -1,6 +1,7 @@
 //! What is said about an order after an operator has closed one of its sagas.
 
 use tercet_client::service::Service;
+use tercet_order_model::domain::AfterSale;
 use uuid::Uuid;
 
 use super::{after, facts::*};
@@ -9,6 +10,7 @@ use crate::{
     records::Refund,
     why::{
         cause::Cause,
+        causes::add_after_sale,
         facts::{Facts, Missing},
     },
 };
@@ -121,6 +123,28 @@ fn money_that_a_cancelled_order_has_kept_comes_with_its_refund() {
         assert!(
             diagnosis.advice.concat().contains(&refund),
             "{diagnosis:#?}"
+        );
+    }
+}
+
+#[test]
+fn evidence_names_no_refunded_amount_beside_a_closed_saga() {
+    for (disputed_minor, cause) in [(0, Cause::ClosedByPerson), (100, Cause::Disputed)] {
+        let mut diagnosis = after(|facts| {
+            closed_earlier(facts);
+            payment(facts).disputed_minor = disputed_minor;
+        });
+        assert_eq!(diagnosis.cause, cause);
+        let (order, mut sale) = (fixture::order("CONFIRMED"), AfterSale::default());
+        let before = diagnosis.evidence.len();
+        add_after_sale(&mut diagnosis, &order, &sale);
+        assert_eq!(diagnosis.evidence.len(), before, "{diagnosis:#?}");
+
+        sale.is_claimed = true;
+        add_after_sale(&mut diagnosis, &order, &sale);
+        assert_eq!(
+            diagnosis.evidence[before].fact,
+            "after the sale: claimed by the warehouse"
         );
     }
 }
