@@ -64,23 +64,27 @@ fn other_refund_does_not_hide_an_earlier_closed_saga() {
 
 #[test]
 fn advised_refund_keeps_its_id_until_a_refund_has_used_it() {
-    let id_after_refusal_of = |id| {
+    let refused = |id: &Uuid| Refund {
+        id: *id,
+        amount_minor: 500,
+        state: "REFUSED".to_owned(),
+        changed: at(-700),
+    };
+    let id_after_refusal_of = |ids: &[Uuid]| {
         let diagnosis = after(|facts| {
             closed_earlier(facts);
-            rows(facts, Service::Payment).refunds = vec![Refund {
-                id,
-                amount_minor: 500,
-                state: "REFUSED".to_owned(),
-                changed: at(-700),
-            }];
+            rows(facts, Service::Payment).refunds = ids.iter().map(refused).collect();
         });
         let advice = diagnosis.advice.join("\n");
         assert!(!advice.contains("other goods"), "{advice}");
         Uuid::parse_str(&advice.split_once("--id ").unwrap().1[..36]).unwrap()
     };
-    let advised = id_after_refusal_of(Uuid::max());
-    assert_eq!(id_after_refusal_of(Uuid::nil()), advised);
-    assert_ne!(id_after_refusal_of(advised), advised);
+    let first = id_after_refusal_of(&[]);
+    assert_eq!(id_after_refusal_of(&[Uuid::max()]), first);
+    let second = id_after_refusal_of(&[first]);
+    assert_ne!(second, first);
+    let third = id_after_refusal_of(&[first, second]);
+    assert!(![first, second].contains(&third));
 }
 
 #[test]
