@@ -7,8 +7,9 @@ run() { ${CARGO:-cargo} test --workspace --test e2e -- --include-ignored "$@"; }
 
 scripts/setup.sh grpcurl
 docker compose up -d prometheus
+# The tests of compose::file need no Docker, but programs that this target does not build.
 TERCET_E2E_OUTSIDE=yes run compose:: endings:: --skip expired_reservation --skip compose::tls --skip compose::debezium \
-  --skip compose::mini --skip after_a_kill
+  --skip compose::mini --skip compose::file --skip after_a_kill
 TERCET_E2E_OUTSIDE=yes run compose::readme::order_is_confirmed_after_a_kill
 make --no-print-directory up RELAY=debezium
 TERCET_E2E_OUTSIDE=yes run compose::debezium
