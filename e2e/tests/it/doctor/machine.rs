@@ -8,7 +8,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use tercet_testbed::kafka;
+use tercet_testbed::{kafka, local::free_port};
 
 use super::command::doctor;
 use crate::fixture::{self, print_line};
@@ -125,7 +125,12 @@ fn occupied_port_is_reported_with_its_process() {
         let taken = TcpListener::bind("127.0.0.1:0").unwrap();
         let port = taken.local_addr().unwrap().port();
         let address = format!("127.0.0.1:{port}");
-        let variables = [("ORDER_GRPC_ADDR", address.as_str())];
+        // If `make up` runs, its order-service answers at the default address, and the port counts as its own.
+        let closed = format!("127.0.0.1:{}", free_port());
+        let variables = [
+            ("ORDER_GRPC_ADDR", address.as_str()),
+            ("ORDER_ADMIN_ADDR", closed.as_str()),
+        ];
         let answer = doctor(&["--for", "compose"], &variables).await;
         let by = format!("pid {}", std::process::id());
         let words = [by.as_str(), "needed for: order-service", "ORDER_GRPC_PORT"];
